@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/http"
 	"reflect"
 	"slices"
 	"strings"
@@ -52,6 +53,7 @@ type Block struct {
 	unused    map[string]spare // the names of the branches, until the first prepare
 	undecided []string         // the databases that Atomic rolls back before it returns
 	unknown   bool             // The commit request has no outcome yet.
+	impaired  bool             // A name has said that a part of the cluster is unavailable.
 }
 
 // ID returns the id under which the block will be committed. Calling it rules out a one-phase commit.
@@ -125,7 +127,7 @@ func (c *Client) Atomic(ctx context.Context, databases Databases, block func(con
 	if o.id != nil {
 		b.id = *o.id
 		b.idKnown.Store(true)
-		if err := c.checkUnused(ctx, b.id); err != nil {
+		if err := c.checkUnused(ctx, b.id, o.within); err != nil {
 			return nil, err
 		}
 	}
@@ -141,7 +143,7 @@ func (c *Client) Atomic(ctx context.Context, databases Databases, block func(con
 				return nil, err
 			}
 			b.unused[name] = branch
-			b.setBranch(name, branch.Branch)
+			b.setBranch(name, branch)
 		}
 	}
 
@@ -188,9 +190,10 @@ func (b *Block) renewID() {
 	}
 }
 
-func (b *Block) setBranch(database string, branch Branch) {
-	branch.Prepare = branch.PrepareFor(b.id)
-	b.branches[database] = &branch
+func (b *Block) setBranch(database string, name spare) {
+	name.Prepare = name.PrepareFor(b.id)
+	b.branches[database] = &name.Branch
+	b.impaired = b.impaired || name.impaired
 }
 
 // leave exempts databases from the rollback.
@@ -216,6 +219,9 @@ func (b *Block) commitPrepared(ctx, patient context.Context, names []string, o a
 		return nil, err
 	}
 	r.preference = strings.TrimPrefix(r.preference+", assent-next", ", ")
+	if err := b.preflight(ctx, o.within); err != nil {
+		return nil, err
+	}
 	b.unused = nil
 	p := &prepares{block: b}
 	defer p.wait()
@@ -223,6 +229,7 @@ func (b *Block) commitPrepared(ctx, patient context.Context, names []string, o a
 	if err := p.start(ctx, patient, names, o.id == nil); err != nil {
 		return nil, err
 	}
+	r.within, r.first = o.within, time.Now()
 	commit, err := b.decide(ctx, patient, r, p, names)
 	if err != nil {
 		return nil, err
@@ -232,8 +239,33 @@ func (b *Block) commitPrepared(ctx, patient context.Context, names []string, o a
 			b.client.spares.keep(b.client.receive(nameKey{names[i], o.within}, *next))
 		}
 	}
+	if !o.noWait {
+		if err := b.client.confirm(ctx, r, commit); err != nil {
+			return nil, err
+		}
+	}
 	commit.Results = commit.Results[:min(len(commit.Results), own)]
 	return commit, nil
+}
+
+// preflight fails if the block's operations cannot commit now. A gateway of release 0.4.0 does not know the path.
+func (b *Block) preflight(ctx context.Context, within time.Duration) error {
+	if !b.impaired || len(b.ops)+len(b.seen) == 0 {
+		return nil
+	}
+	put, err := b.request(b.id, false)
+	if err != nil {
+		return err
+	}
+	r := &request{method: http.MethodPost, path: "/v1/preflight", body: put.body, within: within}
+	switch err := b.client.call(ctx, r, &struct{}{}); {
+	case ctx.Err() != nil:
+		return b.cancelled(ctx)
+	case hasReason(err, "NO_ROUTE"):
+		return nil
+	default:
+		return err
+	}
 }
 
 // decide sends the commit request. Its answer is the outcome, whatever an overlapped prepare reports, unless
@@ -274,8 +306,8 @@ func (b *Block) decide(ctx, patient context.Context, r *request, p *prepares, na
 	if hasReason(err, "MAP_CHANGED") {
 		b.client.spares.clear()
 	}
-	// If the only copy of the request has failed for certain, no participant may ever see the branches.
-	if !r.sent || !r.inDoubt && (errors.Is(err, ErrAborted) || errors.Is(err, ErrRefused)) {
+	// If the id has aborted, or the only copy of the request was refused, no participant may ever see the branches.
+	if !r.inDoubt && !errors.Is(err, ErrUnknown) && !errors.Is(err, ErrMixed) || errors.Is(err, ErrAborted) {
 		b.reclaim(names...)
 	}
 	if b.unknown = r.sent && errors.Is(err, ErrUnknown); b.unknown || errors.Is(err, ErrMixed) {
@@ -327,8 +359,8 @@ func checkBlock(ctx context.Context, databases Databases, names []string, o atom
 }
 
 // checkUnused avoids preparing branches that could never commit.
-func (c *Client) checkUnused(ctx context.Context, id string) error {
-	commit, err := c.Outcome(ctx, id)
+func (c *Client) checkUnused(ctx context.Context, id string, within time.Duration) error {
+	commit, err := c.outcome(ctx, id, within)
 	if commit != nil {
 		return &Error{Kind: ErrRefused, Reason: "ID_REUSED", ID: id, TxID: commit.TxID,
 			Message: "a transaction has committed under this id, so the block was not run"}

@@ -14,14 +14,13 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 	"unicode"
 )
 
 // Config holds the optional settings of a client.
 type Config struct {
-	// Fallbacks are the URLs of further gateways, which are tried in turn when one does not answer.
+	// Fallbacks are the URLs of further gateways, nearest first. Each is used while the earlier ones do not work.
 	Fallbacks []string
 	// Token is sent as a bearer token.
 	Token string
@@ -47,7 +46,7 @@ type Client struct {
 	NoCombine bool
 
 	gateways []*gateway
-	current  atomic.Int32
+	choosing sync.Mutex
 	token    string
 	timeout  time.Duration
 	idPrefix string
@@ -103,7 +102,13 @@ func (c *Client) Version(ctx context.Context) (string, error) {
 // Outcome returns the commit of an id, or [ErrAborted]. It returns nil, nil if the id has no outcome, in which
 // case the transaction may still commit.
 func (c *Client) Outcome(ctx context.Context, id string) (*Commit, error) {
-	commit, err := c.callTxn(ctx, txnRequest(http.MethodGet, id))
+	return c.outcome(ctx, id, 0)
+}
+
+func (c *Client) outcome(ctx context.Context, id string, within time.Duration) (*Commit, error) {
+	r := txnRequest(http.MethodGet, id)
+	r.within = within
+	commit, err := c.callTxn(ctx, r)
 	if hasReason(err, "NOT_FOUND") {
 		return nil, nil
 	}
@@ -139,17 +144,17 @@ func (c *Client) callTxn(ctx context.Context, r *request) (*Commit, error) {
 // back unless a commit includes it within the given time; zero selects the participant's branch-timeout.
 // Most applications use [Client.Atomic] instead.
 func (c *Client) NewBranch(ctx context.Context, database string, within time.Duration) (Branch, error) {
-	answer, err := c.newBranch(ctx, database, within, false)
+	answer, err := c.newBranch(ctx, database, within, request{})
 	return answer.Branch, err
 }
 
-func (c *Client) newBranch(ctx context.Context, database string, within time.Duration, brief bool) (offer, error) {
-	path := "/v1/branches/" + url.PathEscape(database)
+func (c *Client) newBranch(ctx context.Context, database string, within time.Duration, r request) (offer, error) {
+	r.method, r.path = http.MethodPost, "/v1/branches/"+url.PathEscape(database)
 	if within != 0 {
-		path += "?within=" + milliseconds(within)
+		r.path += "?within=" + milliseconds(within)
 	}
 	var branch offer
-	if err := c.call(ctx, &request{method: http.MethodPost, path: path, brief: brief}, &branch); err != nil {
+	if err := c.call(ctx, &r, &branch); err != nil {
 		return offer{}, err
 	}
 	if len(branch.Begin) == 0 || len(branch.Prepare) == 0 {

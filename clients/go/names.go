@@ -37,6 +37,12 @@ func parseName(text string) branchName {
 
 func (n branchName) String() string { return n.stem + n.digits }
 
+// cluster returns the first half of assent-CLUSTER-NODE-ID. The node may differ between a derived name and a fresh one,
+// because a new owner accepts its predecessor's names.
+func (n branchName) cluster() string {
+	return n.stem[:strings.LastIndex(strings.TrimSuffix(n.stem, "-"), "-")+1]
+}
+
 func (n branchName) nowMs() int64 {
 	ms, _ := strconv.ParseInt(n.digits[:12], 16, 64)
 	return ms + time.Since(n.made).Milliseconds()
@@ -64,7 +70,7 @@ func (c *Client) deriveName(ctx context.Context, key nameKey) (branchName, error
 }
 
 func (c *Client) requestName(ctx context.Context, key nameKey, brief bool) (spare, error) {
-	answer, err := c.newBranch(ctx, key.database, key.within, brief)
+	answer, err := c.newBranch(ctx, key.database, key.within, request{brief: brief, within: key.within})
 	if err != nil {
 		return spare{}, err
 	}
@@ -74,7 +80,7 @@ func (c *Client) requestName(ctx context.Context, key nameKey, brief bool) (spar
 func (c *Client) receive(key nameKey, answer offer) spare {
 	c.lastNames.Store(key, parseName(answer.Name))
 	c.site(key.database).overlapMs.Store(answer.OverlapMs)
-	return spare{answer.Branch, key, time.Now().Add(time.Duration(answer.KeepMs) * time.Millisecond)}
+	return spare{answer.Branch, key, time.Now().Add(time.Duration(answer.KeepMs) * time.Millisecond), answer.Impaired}
 }
 
 // takeName asks the gateway only if no earlier block has left a name.
@@ -94,7 +100,7 @@ func (c *Client) takeName(ctx context.Context, key nameKey) (spare, error) {
 // substitute puts the derived name into the statements of a branch that the gateway has just named.
 func (n branchName) substitute(fresh *Branch) error {
 	given := parseName(fresh.Name)
-	if n.stem != given.stem {
+	if n.cluster() != given.cluster() {
 		return errors.New("no gateway of this cluster had answered when the block began; run it again")
 	}
 	if skew := n.nowMs() - given.nowMs(); max(skew, -skew) > maxSkewMs {

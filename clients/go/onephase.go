@@ -108,7 +108,7 @@ func (b *Block) nameBranches(ctx context.Context, writers []string, o atomicOpti
 		if err != nil {
 			return err
 		}
-		b.setBranch(name, branch.Branch)
+		b.setBranch(name, branch)
 	}
 	for _, name := range writers {
 		if err := b.deferred(name).Adopt(b.branches[name]); err != nil {

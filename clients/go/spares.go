@@ -11,13 +11,15 @@ type offer struct {
 	Branch
 	KeepMs    uint32  `json:"keep_ms"`
 	OverlapMs *uint32 `json:"overlap_ms"`
+	Impaired  bool
 }
 
 // spare is a name under which nothing has been prepared.
 type spare struct {
 	Branch
-	key    nameKey
-	expiry time.Time
+	key      nameKey
+	expiry   time.Time
+	impaired bool // A part of the cluster was unavailable.
 }
 
 // spares keeps the names that blocks leave to later ones.

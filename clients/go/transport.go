@@ -23,11 +23,18 @@ import (
 // A gateway closes the connection on a larger body before its refusal can be read.
 const maxBodyBytes = 64 << 20
 
+const (
+	minPatience = 500 * time.Millisecond // However short its branch timeout is, a block waits this long for a response.
+	urgentPause = 100 * time.Millisecond
+)
+
 type gateway struct {
 	name      string // as configured
 	base      string
 	transport *http.Transport
 	client    *http.Client
+
+	gatewayState // Client.choosing protects it.
 }
 
 func newGateway(address string, config Config) (*gateway, error) {
@@ -64,20 +71,21 @@ func newGateway(address string, config Config) (*gateway, error) {
 type retry struct {
 	end   time.Time
 	pause time.Duration
-	holds map[int32]time.Time // By gateway, the time before which Retry-After forbids another attempt.
+	holds map[*gateway]time.Time // By gateway, the time before which Retry-After forbids another attempt.
 
-	tlsFailed map[int32]bool // The gateways with which the TLS handshake has failed.
+	tlsFailed   map[*gateway]bool // The gateways with which the TLS handshake has failed.
+	urgentUntil time.Time         // Until then, the pauses stay short.
 }
 
 func (c *Client) newRetry() *retry {
-	return &retry{end: time.Now().Add(c.timeout), pause: 10 * time.Millisecond, holds: map[int32]time.Time{},
-		tlsFailed: map[int32]bool{}}
+	return &retry{end: time.Now().Add(c.timeout), pause: 10 * time.Millisecond, holds: map[*gateway]time.Time{},
+		tlsFailed: map[*gateway]bool{}}
 }
 
 // isFinal notes a gateway's failure, and reports whether further attempts are pointless.
-func (r *retry) isFinal(c *Client, index int32, failure *Error) bool {
+func (r *retry) isFinal(c *Client, g *gateway, failure *Error) bool {
 	if failure.Reason == "TLS" {
-		r.tlsFailed[index] = true
+		r.tlsFailed[g] = true
 		return len(r.tlsFailed) == len(c.gateways)
 	}
 	return failure.Kind != ErrUnavailable
@@ -86,8 +94,8 @@ func (r *retry) isFinal(c *Client, index int32, failure *Error) bool {
 // awaitQueue reports whether a queue that was too long for one attempt can be expected to drain before the deadline.
 // It then holds back the attempts at all gateways.
 func (r *retry) awaitQueue(c *Client, refusal *Error) bool {
-	for index := range int32(len(c.gateways)) {
-		r.holds[index] = time.Now().Add(refusal.RetryAfter)
+	for _, g := range c.gateways {
+		r.holds[g] = time.Now().Add(refusal.RetryAfter)
 	}
 	return !refusal.sustained && 2*refusal.RetryAfter < time.Until(r.end)
 }
@@ -102,16 +110,14 @@ func retryTime(response *http.Response) time.Time {
 	return date
 }
 
-// waitForGateway is like wait, but continues until the client's current gateway may be asked again.
-func (r *retry) waitForGateway(ctx context.Context, c *Client) bool {
+// waitForGateway is like wait, but continues until a gateway may be asked. It returns nil if no attempt may follow.
+func (r *retry) waitForGateway(ctx context.Context, c *Client) *gateway {
 	for r.wait(ctx) {
-		index := c.current.Load()
-		if time.Now().After(r.holds[index]) {
-			return true
+		if g := c.choose(r.holds); g != nil {
+			return g
 		}
-		c.passOver(index)
 	}
-	return false
+	return nil
 }
 
 // wait pauses, and reports whether another attempt may follow.
@@ -120,7 +126,9 @@ func (r *retry) wait(ctx context.Context) bool {
 	case <-time.After(rand.N(r.pause)):
 	case <-ctx.Done():
 	}
-	r.pause = min(2*r.pause, time.Second)
+	if r.pause = min(2*r.pause, time.Second); time.Now().Before(r.urgentUntil) {
+		r.pause = min(r.pause, urgentPause)
+	}
 	return ctx.Err() == nil && time.Now().Before(r.end)
 }
 
@@ -135,6 +143,9 @@ type request struct {
 	inDoubt      bool          // A copy may have had an effect, or may still have one.
 	first        time.Time     // The time of the first attempt.
 	waited       time.Duration // This much of the client's timeout has passed before the call.
+	// A block's branch timeout. For that long, the request is urgent: it leaves a silent gateway early, and makes only
+	// short pauses.
+	within time.Duration
 	// The call may outlast this context of its caller, but only while a copy is in doubt. It may be nil.
 	caller context.Context
 	next   []*offer // The answer has these names for the next block.
@@ -144,8 +155,9 @@ func (r *request) decides() bool { return r.method == http.MethodPut || r.method
 
 // send makes one attempt. The caller must close the body of the response.
 func (c *Client) send(ctx context.Context, g *gateway, r *request, limit time.Duration) (*http.Response, *Error) {
-	var connected atomic.Bool
+	var connecting, connected atomic.Bool
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		GetConn: func(string) { connecting.Store(true) },
 		GotConn: func(httptrace.GotConnInfo) { connected.Store(true) },
 	})
 	req, err := http.NewRequestWithContext(ctx, r.method, g.base+r.path, bytes.NewReader(r.body))
@@ -177,7 +189,7 @@ func (c *Client) send(ctx context.Context, g *gateway, r *request, limit time.Du
 		return nil, &Error{Kind: ErrRefused, Reason: "TLS", Message: "cannot connect to " + g.name, Cause: err}
 	}
 	var op *net.OpError
-	if connected.Load() || !errors.As(err, &op) || op.Op != "dial" {
+	if connected.Load() || !connecting.Load() && (!errors.As(err, &op) || op.Op != "dial") {
 		r.sent, r.inDoubt = true, true
 	}
 	return nil, connectionError(g, err)
@@ -236,9 +248,13 @@ func failureOf(response *http.Response, body []byte) *Error {
 	return e
 }
 
-func (c *Client) attempt(ctx context.Context, g *gateway, r *request, limit time.Duration, answer any) *Error {
-	// The gateway's own timeout expires first, because its response names the cause.
-	ctx, cancel := context.WithTimeout(ctx, limit+time.Second)
+func (c *Client) attempt(ctx context.Context, g *gateway, r *request, limit time.Duration, isUrgent bool,
+	answer any) *Error {
+	patience := limit + time.Second // The gateway's own timeout expires first, because its response names the cause.
+	if isUrgent {
+		patience = min(patience, max(r.within/4, minPatience))
+	}
+	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	response, failure := c.send(ctx, g, r, limit)
 	if failure != nil {
@@ -250,6 +266,9 @@ func (c *Client) attempt(ctx context.Context, g *gateway, r *request, limit time
 		failure = failureOf(response, body)
 		if failure.Reason == "HTTP" && (r.decides() && !r.inDoubt || response.StatusCode == http.StatusOK) {
 			failure.Kind = ErrUnavailable // A proxy may have forwarded the request.
+		}
+		if isUrgent && response.StatusCode != http.StatusTooManyRequests && failure.RetryAfter == 0 {
+			failure.retryAt = time.Time{}
 		}
 		r.inDoubt = r.inDoubt || failure.Kind == ErrUnavailable && failure.RetryAfter == 0
 		return failure
@@ -282,27 +301,26 @@ func (r *request) isAnswer(status int, body []byte) bool {
 func (c *Client) call(ctx context.Context, r *request, answer any) error {
 	failure := &Error{Kind: ErrUnavailable, Reason: "CANCELLED", Message: "the context has ended"}
 	tries, attempts := c.newRetry(), 0
-	tries.end = tries.end.Add(-r.waited)
-	for more := ctx.Err() == nil; more; more = tries.waitForGateway(ctx, c) {
-		index := c.current.Load()
+	tries.end, tries.urgentUntil = tries.end.Add(-r.waited), time.Now().Add(r.within)
+	for g := c.choose(nil); g != nil && ctx.Err() == nil; g = tries.waitForGateway(ctx, c) {
 		limit := max(min(time.Until(tries.end), c.timeout/3, 299*time.Second), time.Millisecond)
 		if r.brief {
 			limit = min(limit, time.Second)
 		}
-		if failure = c.attempt(ctx, c.gateways[index], r, limit, answer); failure == nil {
+		if failure = c.attempt(ctx, g, r, limit, time.Now().Before(tries.urgentUntil), answer); ctx.Err() == nil {
+			c.note(g, healthAfter(failure))
+		}
+		if failure == nil {
 			return nil
 		}
-		if tries.isFinal(c, index, failure) || failure.RetryAfter > 0 && (r.brief || !tries.awaitQueue(c, failure)) {
+		if tries.isFinal(c, g, failure) || failure.RetryAfter > 0 && (r.brief || !tries.awaitQueue(c, failure)) {
 			break
 		}
 		if r.caller != nil && r.caller.Err() != nil && !r.inDoubt {
 			ctx = r.caller
 			break
 		}
-		tries.holds[index] = failure.retryAt
-		if ctx.Err() == nil {
-			c.passOver(index)
-		}
+		tries.holds[g] = failure.retryAt
 		if attempts++; r.brief && attempts == len(c.gateways) {
 			break
 		}
@@ -319,8 +337,25 @@ func (c *Client) call(ctx context.Context, r *request, answer any) error {
 	return failure
 }
 
-func (c *Client) passOver(index int32) {
-	c.current.CompareAndSwap(index, (index+1)%int32(len(c.gateways)))
+// confirm waits for the databases to confirm the commit of a block's request. Its only error is ErrMixed.
+func (c *Client) confirm(ctx context.Context, put *request, commit *Commit) error {
+	tries := c.newRetry()
+	tries.end, tries.urgentUntil = put.first.Add(c.timeout), put.first.Add(put.within)
+	for more := time.Now().Before(tries.end); more && commit.Databases == "unconfirmed"; {
+		r := txnRequest(http.MethodGet, put.id)
+		r.within, r.waited = put.within, time.Since(put.first)
+		switch outcome, err := c.callTxn(ctx, r); {
+		case errors.Is(err, ErrMixed):
+			return err
+		case err != nil:
+			return nil
+		case outcome.Databases != "unconfirmed":
+			commit.Databases = "committed"
+		default:
+			more = tries.wait(ctx)
+		}
+	}
+	return nil
 }
 
 func txnRequest(method, id string) *request {

@@ -67,14 +67,14 @@ type Watcher struct {
 	position Timestamp
 
 	stream *bufio.Reader // nil while there is no connection
-	index  int32         // the gateway of the stream
+	source *gateway      // the gateway of the stream
 	hangUp func()
 }
 
 // Watch watches the commits after a timestamp, or after this call if since is 0. The watch lasts until the context
 // ends or Close is called.
 func (c *Client) Watch(ctx context.Context, keys Keys, since Timestamp) (*Watcher, error) {
-	w := &Watcher{client: c, keys: keys, position: since}
+	w := &Watcher{client: c, keys: keys, position: since, source: c.choose(nil)}
 	w.ctx, w.cancel = context.WithCancel(ctx)
 	// The first event is the starting position.
 	if _, err := w.event(); err != nil {
@@ -119,12 +119,14 @@ func (w *Watcher) event() (*updateJSON, error) {
 		if tries == nil {
 			tries = w.client.newRetry()
 		}
-		if tries.isFinal(w.client, w.index, failure) {
+		w.client.note(w.source, healthAfter(failure))
+		if tries.isFinal(w.client, w.source, failure) {
 			return nil, failure
 		}
-		w.client.passOver(w.index)
-		tries.holds[w.index] = failure.retryAt
-		if !tries.waitForGateway(w.ctx, w.client) && w.ctx.Err() == nil {
+		tries.holds[w.source] = failure.retryAt
+		if next := tries.waitForGateway(w.ctx, w.client); next != nil {
+			w.source = next
+		} else if w.ctx.Err() == nil {
 			return nil, failure
 		}
 	}
@@ -133,14 +135,14 @@ func (w *Watcher) event() (*updateJSON, error) {
 
 func (w *Watcher) connect() *Error {
 	ctx, cancel := context.WithCancel(w.ctx)
-	w.index, w.hangUp = w.client.current.Load(), cancel
+	w.hangUp = cancel
 	defer time.AfterFunc(maxSilence, cancel).Stop()
 	query := w.keys.query()
 	if w.position != 0 {
 		query.Set("since", w.position.String())
 	}
 	r := &request{method: http.MethodGet, path: "/v1/watch?" + query.Encode(), untimed: true}
-	response, failure := w.client.send(ctx, w.client.gateways[w.index], r, 0)
+	response, failure := w.client.send(ctx, w.source, r, 0)
 	if failure != nil {
 		return failure
 	}
@@ -181,7 +183,7 @@ func (w *Watcher) read() (*updateJSON, *Error) {
 			err = json.Unmarshal(payload, &event)
 		}
 		if err != nil {
-			return nil, connectionError(w.client.gateways[w.index], err)
+			return nil, connectionError(w.source, err)
 		}
 		if event.Reason != "" {
 			return nil, &Error{Kind: ErrRefused, Reason: event.Reason, Message: event.Message}

@@ -84,15 +84,16 @@ function checked(options) {
 }
 
 /**
- * @param {import("./client.js").Client} client @param {Unit} unit @param {ReturnType<typeof driversOf>} drivers
- * @param {string | undefined} id
+ * @param {Unit} unit @param {ReturnType<typeof driversOf>} drivers @param {string | undefined} id
  */
-async function askGateway(client, unit, drivers, id) {
+async function askGateway(unit, drivers, id) {
   const requests = (unit.shared.onePhase ? [] : drivers).map(async ({ database }) => {
     unit.branches.set(database, await unit.database(database).take(unit.withinMs));
   });
-  const [earlier] = await Promise.all([id === undefined ? null : client.outcome(id), ...requests]);
-  if (earlier) {
+  const delivery = { possible: false, withinMs: unit.withinMs };
+  const lookUp = async () => (id === undefined ? null : unit.shared.transport.callId("GET", id, undefined, delivery));
+  const [earlier] = await Promise.all([lookUp(), ...requests]);
+  if (earlier?.status === "committed") {
     const message = "a transaction has already committed under this id, so the block was not run";
     throw new Refused({ reason: "ID_REUSED", message, id, txid: earlier.txid });
   }
@@ -160,11 +161,11 @@ async function beginAll(unit, drivers, options) {
 /**
  * Implements Client.atomic().
  * @template T
- * @param {import("./client.js").Client} client @param {import("./unit.js").Shared} shared @param {object} sources
+ * @param {import("./unit.js").Shared} shared @param {object} sources
  * @param {(connections: any, txn: import("./unit.js").BlockTransaction) => T | Promise<T>} block
  * @param {AtomicOptions} options @returns {Promise<T>}
  */
-export async function atomic(client, shared, sources, block, options) {
+export async function atomic(shared, sources, block, options) {
   const { id, withinMs, isolationLevel, signal } = checked(options);
   if (typeof block !== "function") throw new TypeError("the second argument of atomic() must be a function");
   if (/GeneratorFunction/.test(Object.prototype.toString.call(block))) {
@@ -176,7 +177,7 @@ export async function atomic(client, shared, sources, block, options) {
   const unit = new Unit(shared, withinMs);
   if (id !== undefined) unit.txn.id = id;
   try {
-    await unlessAborted(signal, () => askGateway(client, unit, drivers, id)).catch(withoutEffect);
+    await unlessAborted(signal, () => askGateway(unit, drivers, id)).catch(withoutEffect);
     const connections = await beginAll(unit, drivers, { isolationLevel, signal });
     // The innermost function is async, so that a lazy query that the block returns runs in its context.
     const result = await unlessAborted(signal, async () =>

@@ -85,7 +85,7 @@ export class Client {
    * @returns {Promise<T>} The block's result, after the commit.
    */
   atomic(databases, block, options = {}) {
-    return atomic(this, this.#shared, databases, block, options);
+    return atomic(this.#shared, databases, block, options);
   }
 
   /**

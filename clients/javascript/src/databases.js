@@ -18,6 +18,14 @@ function clockOf({ text, madeAt }) {
   return parseInt(text.slice(-ID_DIGITS, 12 - ID_DIGITS), 16) + Math.floor(performance.now() - madeAt);
 }
 
+/**
+ * A name is assent-CLUSTER-NODE-ID. The node may differ, because a new owner accepts its predecessor's names.
+ * @param {string} name
+ */
+function clusterOf(name) {
+  return name.replace(/-[^-]*-[^-]*$/, "");
+}
+
 export class Database {
   survey = new Survey();
   /** @type {Branch[]} Earlier blocks have left these names. */ spares = [];
@@ -45,12 +53,12 @@ export class Database {
     if (ms <= this.#fastest.ms || now > this.#fastest.expiry) this.#fastest = { ms, expiry: now + FASTEST_AGE_MS_MAX };
   }
 
-  /** @param {number} withinMs @param {"call" | "callOnce"} [how] @returns {Promise<Branch>} */
-  async request(withinMs, how = "call") {
-    const answer = await this.transport[how](
-      "POST",
-      `/v1/branches/${encodeURIComponent(this.name)}?within=${withinMs}ms`,
-    );
+  /** @param {number} withinMs @returns {Promise<Branch>} */
+  async request(withinMs, once = false) {
+    const path = `/v1/branches/${encodeURIComponent(this.name)}?within=${withinMs}ms`;
+    const answer = await (once
+      ? this.transport.callOnce("POST", path, withinMs)
+      : this.transport.call("POST", path, undefined, undefined, { possible: false, withinMs }));
     return this.receive(withinMs, answer);
   }
 
@@ -82,7 +90,7 @@ export class Database {
   async derive(withinMs) {
     const start = performance.now();
     if (!this.#last.has(withinMs) && start >= this.#nextTry) {
-      await this.request(withinMs, "callOnce").catch(() => {
+      await this.request(withinMs, true).catch(() => {
         this.#nextTry = start + Math.max(1000, (performance.now() - start) / WAITING_SHARE);
       });
     }
@@ -99,7 +107,7 @@ export class Database {
    * @param {Branch} fresh @param {Name} own @returns {Branch}
    */
   rename(fresh, own) {
-    const sameCluster = own.text.slice(0, -ID_DIGITS) === fresh.branch.slice(0, -ID_DIGITS);
+    const sameCluster = clusterOf(own.text) === clusterOf(fresh.branch);
     const skewMs = Math.abs(clockOf(own) - clockOf({ text: fresh.branch, madeAt: performance.now() }));
     if (sameCluster && skewMs <= SKEW_MS_MAX)
       return JSON.parse(JSON.stringify(fresh).replaceAll(fresh.branch, own.text));

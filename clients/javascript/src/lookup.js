@@ -6,7 +6,8 @@ const DISPATCHER = Symbol.for("undici.globalDispatcher.1");
 const PATIENCE_MS = 100;
 
 /** @type {Map<string, unknown[]>} The last successful answer to each question. */ const answers = new Map();
-/** @type {WeakMap<object, object | undefined>} */ const dispatchers = new WeakMap();
+/** @type {WeakMap<object, Map<string, object | undefined>>} Each gateway has its own copy of the global dispatcher. */
+const dispatchers = new WeakMap();
 
 /** @param {string} host @param {object} options @param {(...answer: unknown[]) => void} callback */
 function lookup(host, options, callback) {
@@ -40,15 +41,29 @@ function withLookup(agent) {
   return new agent.constructor({ ...options, connect: { ...options.connect, lookup } });
 }
 
+/** Node.js creates its dispatcher when it loads the classes of fetch(). */
+function globalAgent() {
+  return Response && /** @type {any} */ (globalThis)[DISPATCHER];
+}
+
 /**
  * Returns the options that fetch() needs for this.
  * @param {string} url @returns {object | undefined}
  */
 export function lookupOptions(url) {
-  if (/^https?:\/\/([\d.]+|\[.*\])(:|\/|$)/.test(url)) return undefined;
-  // Node.js creates its dispatcher when it loads the classes of fetch().
-  const agent = Response && /** @type {any} */ (globalThis)[DISPATCHER];
-  if (agent && !dispatchers.has(agent)) dispatchers.set(agent, withLookup(agent));
-  const dispatcher = agent && dispatchers.get(agent);
+  const agent = globalAgent();
+  if (!agent) return undefined;
+  const copies = dispatchers.get(agent) ?? new Map();
+  dispatchers.set(agent, copies);
+  if (!copies.has(url)) copies.set(url, withLookup(agent));
+  const dispatcher = copies.get(url);
   return dispatcher && { dispatcher };
+}
+
+/**
+ * Makes later requests to a gateway use new connections. The old ones close when they have been idle for a while.
+ * @param {string} url
+ */
+export function dropConnections(url) {
+  dispatchers.get(globalAgent())?.delete(url);
 }

@@ -1,13 +1,17 @@
 // Requests to gateways, repeated until one of them answers.
 import { Entrance } from "./entrance.js";
 import { Aborted, Mixed, Refused, Unknown } from "./errors.js";
-import { lookupOptions } from "./lookup.js";
+import { FAILING, Gateways, SILENT, WORKING } from "./gateways.js";
+import { dropConnections, lookupOptions } from "./lookup.js";
 import { SlowStart } from "./slow-start.js";
 import { traceHeaders } from "./tracing.js";
 import { encode, hex } from "./values.js";
 
 const SILENCE_MS = 25_000; // a gateway answers, or tells a watch its position, within ten seconds
 const BODY_LENGTH_MAX = 64 << 20; // beyond it a gateway hangs up before its refusal can be read
+const PROBE_MS = 2000;
+const PATIENCE_MS_MIN = 500; // However short its branch timeout is, a block waits this long for a response.
+const URGENT_PAUSE_MS = 100;
 const FAILURES = ["aborted", "refused", "unknown", "mixed"];
 
 // These errors occur before a request is sent. Other TLS errors, such as a corrupt record, can occur after it.
@@ -17,12 +21,21 @@ const BAD_HANDSHAKE = /^ERR_SSL_.*(VERSION|PACKET_LENGTH_TOO_LONG|HANDSHAKE_FAIL
 const HANDSHAKE_INTERRUPTED = /before secure TLS connection was established/;
 
 /**
- * Yields the milliseconds that are left, with growing random pauses in between.
- * @param {number} ms
+ * @typedef {object} Delivery The terms of a request, and the record of its copies.
+ * @property {boolean} possible Whether a gateway may act on the request.
+ * @property {boolean} [repeated] Whether that was so before the last copy.
+ * @property {number} [waitedMs] This much of the timeout has passed before the call.
+ * @property {number} [withinMs] A block's branch timeout. For that long, the request is urgent: it leaves a silent
+ *   gateway early, and makes only short pauses.
  */
-export async function* attempts(ms) {
+
+/**
+ * Yields the milliseconds that are left, with growing random pauses in between.
+ * @param {number} ms @param {number} urgentUntil The pauses stay short until performance.now() reaches this value.
+ */
+export async function* attempts(ms, urgentUntil = 0) {
   const end = performance.now() + ms;
-  for (let pause = 10; ms > 0; pause = Math.min(2 * pause, 1000)) {
+  for (let pause = 10; ms > 0; pause = Math.min(2 * pause, performance.now() < urgentUntil ? URGENT_PAUSE_MS : 1000)) {
     yield ms;
     await new Promise((resolve) => setTimeout(resolve, Math.random() * pause));
     ms = end - performance.now();
@@ -112,6 +125,11 @@ function isPassing(status) {
   return status >= 500 || status === 408 || status === 429;
 }
 
+/** @param {number} withinMs A block's branch timeout. */
+function patienceFor(withinMs) {
+  return Math.max(withinMs / 4, PATIENCE_MS_MIN);
+}
+
 /**
  * Whether a queue that was too long for one attempt can be expected to drain within the call's timeout.
  * @param {{sustained: boolean, retry_after: number}} refusal @param {number} leftMs
@@ -137,7 +155,7 @@ export class Transport {
     }
     if (urls.some((url) => url.includes("@"))) throw new TypeError("a URL must not contain credentials; pass { token }");
     this.urls = [...new Set(urls.map((url) => url.replace(/\/$/, "")))];
-    this.url = this.urls[0];
+    this.gateways = new Gateways(this.urls, (url) => this.#probe(url));
     this.timeoutMs = timeoutMs;
     this.entrance = new Entrance();
     this.start = new SlowStart(timeoutMs / 3);
@@ -145,31 +163,51 @@ export class Transport {
     this.headers = { "Content-Type": "application/json", ...(token && { Authorization: `Bearer ${token.trim()}` }) };
   }
 
+  /**
+   * The idle connections to a gateway that has not responded would probably not respond either.
+   * @param {string} url
+   */
+  #avoid(url) {
+    this.gateways.note(url, SILENT);
+    dropConnections(url);
+  }
+
   /** @param {string} url */
-  #passOver(url) {
-    this.url = this.urls[(this.urls.indexOf(url) + 1) % this.urls.length];
+  #probe(url) {
+    const request = new AbortController();
+    const init = { ...lookupOptions(url), headers: this.headers, signal: request.signal };
+    const read = fetch(`${url}/readyz`, init).then((response) => {
+      this.gateways.note(url, isPassing(response.status) ? FAILING : WORKING);
+      return response.text();
+    });
+    within(PROBE_MS, request, read).catch(() => {});
   }
 
   /**
    * A broken connection counts as 503.
-   * @param {string} url @param {string} path @param {RequestInit} init @param {number} ms
+   * @param {string} url @param {string} path @param {RequestInit} init @param {number} ms @param {number} patienceMs
+   * @returns {Promise<{status: number, json: any, sent: boolean, response?: Response}>}
    */
-  #exchange(url, path, init, ms, holds = new Holds()) {
+  #exchange(url, path, init, ms, patienceMs) {
     const request = new AbortController();
     const headers = { ...this.headers, ...init.headers, "Assent-Timeout": `${Math.ceil(ms)}ms` };
     const answer = fetch(url + path, { ...init, ...lookupOptions(url), headers, signal: request.signal })
-      .then((r) => holds.note(url, r))
-      .then(async (r) => ({ status: r.status, json: await answerOf(r, path.startsWith("/v1/txn/")), sent: true }))
-      .catch((error) => ({ status: 503, json: brokenBy(url, error), sent: mayHaveArrived(error) }));
-    return within(ms + 1000, request, answer); // the gateway's own time-out names the cause
+      .then(async (response) => {
+        const json = await answerOf(response, path.startsWith("/v1/txn/"));
+        this.gateways.note(url, WORKING);
+        return { status: response.status, json, sent: true, response };
+      })
+      .catch((error) => {
+        this.#avoid(url);
+        return { status: 503, json: brokenBy(url, error), sent: mayHaveArrived(error) };
+      });
+    return within(Math.min(ms + 1000, patienceMs), request, answer); // The gateway's own timeout names the cause.
   }
 
   /**
    * The answer, also that a key or an outcome was not found.
    * @param {string} method @param {string} path @param {string} [body] @param {string} [id]
-   * @param {{possible: boolean, repeated?: boolean, waitedMs?: number}} [delivery] Records whether a gateway may act on
-   *   the request. Its wait counts toward the timeout.
-   * @param {Record<string, string>} [headers]
+   * @param {Delivery} [delivery] @param {Record<string, string>} [headers]
    */
   async call(method, path, body, id, delivery = { possible: false }, headers = {}) {
     let failure;
@@ -178,18 +216,19 @@ export class Transport {
     const decides = ["PUT", "DELETE"].includes(method);
     const first = performance.now();
     const timeoutMs = this.timeoutMs - (delivery.waitedMs ?? 0);
-    for await (const left of attempts(timeoutMs)) {
-      const url = this.url;
-      if (holds.has(url)) {
-        this.#passOver(url);
-        continue;
-      }
+    const { withinMs = 0 } = delivery;
+    for await (const left of attempts(timeoutMs, first + withinMs)) {
+      const [url] = this.gateways.choose(holds);
+      if (!url) continue;
+      const isUrgent = performance.now() < first + withinMs;
       const repeated = (delivery.repeated = delivery.possible && decides);
       const ms = Math.min(left, this.timeoutMs / 3, 299_000);
       // An error at the target of a redirect would hide that the request was sent.
       /** @type {RequestInit} */ const init = { method, body, headers, redirect: decides ? "manual" : "follow" };
       if (repeated && method === "PUT") headers["Idempotency-Age"] = `${Math.ceil(performance.now() - first)}`;
-      const { status, json, sent } = await this.#exchange(url, path, init, ms, holds);
+      const patienceMs = isUrgent ? patienceFor(withinMs) : Infinity;
+      const { status, json, sent, response } = await this.#exchange(url, path, init, ms, patienceMs);
+      if (response && (!isUrgent || status === 429 || json.retry_after)) holds.note(url, response);
       delivery.possible ||= sent;
       tried.add(url);
       if (!json.reason || (method === "GET" && json.reason === "NOT_FOUND")) return json;
@@ -207,7 +246,8 @@ export class Transport {
         continue;
       }
       const mayBeForwarded = json.reason === "HTTP" && (status === 200 || (decides && !repeated));
-      if (isPassing(status) || mayBeForwarded) this.#passOver(url);
+      if (!response) continue;
+      if (isPassing(status) || mayBeForwarded) this.gateways.note(url, FAILING);
       else if (repeated && json.reason !== "ID_REUSED") break; // an earlier copy may have committed
       else throw new Refused(json);
     }
@@ -217,10 +257,12 @@ export class Transport {
 
   /**
    * Gives each gateway one short try.
-   * @param {string} method @param {string} path
+   * @param {string} method @param {string} path @param {number} withinMs
    */
-  callOnce(method, path) {
-    const answers = this.urls.map((url) => this.#exchange(url, path, { method }, Math.min(this.timeoutMs, 1000)));
+  callOnce(method, path, withinMs) {
+    const ms = Math.min(this.timeoutMs, 1000);
+    const urls = this.gateways.choose(new Holds());
+    const answers = urls.map((url) => this.#exchange(url, path, { method }, ms, patienceFor(withinMs)));
     return Promise.any(answers.map((answer) => answer.then(({ json }) => (json.reason ? Promise.reject(json) : json))));
   }
 
@@ -238,7 +280,7 @@ export class Transport {
 
   /**
    * @param {string} method @param {string} id @param {string} [body]
-   * @param {{possible: boolean, waitedMs?: number}} [delivery]
+   * @param {Delivery} [delivery]
    */
   callId(method, id, body, delivery, preference = "") {
     if (typeof id !== "string") throw new TypeError("the id must be a string");
@@ -249,6 +291,35 @@ export class Transport {
     const headers = traceHeaders();
     if (preference) headers.Prefer = [this.headers.Prefer, preference].filter(Boolean).join(", ");
     return this.call(method, `/v1/txn/${encodeURIComponent(id)}`, body, id, delivery, headers);
+  }
+
+  /**
+   * Rejects if the operations cannot commit now. A gateway of release 0.4.0 does not know the path.
+   * @param {string[]} ops as JSON texts @param {number} withinMs
+   */
+  async preflight(ops, withinMs) {
+    try {
+      await this.call("POST", "/v1/preflight", `{"ops":[${ops.join()}]}`, undefined, { possible: false, withinMs });
+    } catch (/** @type {any} */ error) {
+      if (error.reason !== "NO_ROUTE") throw error;
+    }
+  }
+
+  /**
+   * Waits for the databases to confirm a commit. It rejects only with Mixed.
+   * @param {string} id @param {number} withinMs @param {number} first The performance.now() of the commit request.
+   */
+  async confirm(id, withinMs, first) {
+    try {
+      for await (const left of attempts(first + this.timeoutMs - performance.now(), first + withinMs)) {
+        const delivery = { possible: false, withinMs, waitedMs: this.timeoutMs - left };
+        const answer = await this.callId("GET", id, undefined, delivery);
+        if (answer.databases !== "unconfirmed") return answer.status === "committed";
+      }
+    } catch (error) {
+      if (error instanceof Mixed) throw error;
+    }
+    return false;
   }
 
   /** @param {object} parameters */
@@ -265,7 +336,6 @@ export class Transport {
    * @param {string} url @param {string} path @param {AbortController} request @param {Holds} holds
    */
   async *#stream(url, path, request, holds) {
-    if (holds.has(url)) return;
     const init = { headers: this.headers, signal: request.signal };
     const response = holds.note(url, await within(SILENCE_MS, request, fetch(url + path, init)));
     if (!response.ok || response.body === null) {
@@ -293,7 +363,8 @@ export class Transport {
     const holds = new Holds();
     for (let tries = attempts(this.timeoutMs); !(await tries.next()).done; ) {
       if (signal?.aborted) return;
-      const url = this.url;
+      const [url] = this.gateways.choose(holds);
+      if (!url) continue;
       tried.add(url);
       const path = withQuery("/v1/watch", { ...keys, since });
       const request = new AbortController();
@@ -307,16 +378,18 @@ export class Transport {
           tried.clear();
           yield event;
         }
+        this.gateways.note(url, FAILING);
       } catch (error) {
         if (signal?.aborted) return;
         if (error instanceof Refused) throw error;
+        if (error instanceof Unknown) this.gateways.note(url, FAILING);
+        else this.#avoid(url);
         failure = brokenBy(url, error);
         if (failure.reason === "TLS" && tried.size === this.urls.length) throw new Refused(failure);
       } finally {
         signal?.removeEventListener("abort", abort);
         abort();
       }
-      this.#passOver(url);
     }
     throw new Unknown(failure);
   }

@@ -52,7 +52,7 @@ export class Unit {
   /** Whether it has failed, or has ended before its callback. The rest of the callback must not commit on its own. */
   interrupted = false;
   /** @type {Part[]} */ #readers = [];
-  #delivery = { possible: false, repeated: false };
+  /** @type {import("./transport.js").Delivery} */ #delivery;
   /** @type {BlockTransaction | undefined} */ #txn;
   /** @type {(() => unknown)[]} */ hooks = [];
   #hasCommitted = false;
@@ -69,6 +69,7 @@ export class Unit {
   constructor(shared, withinMs = WITHIN_MS) {
     this.shared = shared;
     this.withinMs = withinMs;
+    this.#delivery = { possible: false, withinMs };
   }
 
   get txn() {
@@ -79,11 +80,14 @@ export class Unit {
       pages: (parameters) => transport.pages(parameters),
       callId: async (method, id, body, _, label) => {
         const preference = label ? `${label}, assent-next` : "assent-next";
+        const first = performance.now();
         const { next = [], ...answer } = await transport.callId(method, id, body, this.#delivery, preference);
         for (const { database } of this.#writers.reverse()) {
           const offer = next.pop();
           if (offer) database.spares.push(database.receive(this.withinMs, offer));
         }
+        if (answer.databases === "unconfirmed" && (await transport.confirm(id, this.withinMs, first)))
+          answer.databases = "committed";
         return answer;
       },
     };
@@ -198,6 +202,8 @@ export class Unit {
     const { id } = this.txn;
     if (typeof id !== "string") throw new TypeError("the id must be a string");
     await completeAll(writers.map((part) => part.plan())).catch(withoutEffect);
+    if (!this.txn.empty && this.parts.some((part) => part.branch.impaired))
+      await this.shared.transport.preflight(contentOf(this.txn)[0], this.withinMs).catch(withoutEffect);
     // A failed prepare must leave the application's own id unused.
     if (id === this.#generatedId && writers.some((part) => part.canOverlap)) {
       this.#overlap = new Overlap(writers);
@@ -234,7 +240,7 @@ export class Unit {
     const answer = this.#requestError;
     // If a gateway may have received the commit request, only Assent may decide about the prepared branches.
     await Promise.all((possible ? this.#readers : this.parts).map((part) => part.rollBack()));
-    if (possible && !this.#delivery.repeated && (answer instanceof Aborted || answer instanceof Refused))
+    if (possible && (answer instanceof Aborted || (answer instanceof Refused && !this.#delivery.repeated)))
       await Promise.all(this.#writers.map((part) => part.withdraw()));
     // A retry would meet the locks of the keys.
     if (this.#hasOperations) await this.#overlap?.answered;

@@ -9,7 +9,9 @@ import { bytesOf, numberOf, typedValue } from "./sql.js";
  *   An exact fraction is {number: "19.99"}. Any other object is JSON, and an array is a PostgreSQL array.
  */
 /** @typedef {{count: number, columns: string[], types?: (string | null)[], rows: SqlValue[][]}} Rows */
-/** @typedef {{branch: string, begin: string[], prepare: string[], prepare_with_id?: string[]}} Branch */
+/**
+ * @typedef {{branch: string, begin: string[], prepare: string[], prepare_with_id?: string[], impaired?: boolean}} Branch
+ */
 /** @typedef {Entry | Range | Rows | Reply | {lost: string} | null} Result Null for writes, checks and absent keys. */
 /**
  * @typedef {{id: string, txid: string, timestamp: string, session: string, results: Result[],

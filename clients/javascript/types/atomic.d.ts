@@ -16,11 +16,11 @@ export function driversOf(sources: object): ({
 /**
  * Implements Client.atomic().
  * @template T
- * @param {import("./client.js").Client} client @param {import("./unit.js").Shared} shared @param {object} sources
+ * @param {import("./unit.js").Shared} shared @param {object} sources
  * @param {(connections: any, txn: import("./unit.js").BlockTransaction) => T | Promise<T>} block
  * @param {AtomicOptions} options @returns {Promise<T>}
  */
-export function atomic<T>(client: import("./client.js").Client, shared: import("./unit.js").Shared, sources: object, block: (connections: any, txn: import("./unit.js").BlockTransaction) => T | Promise<T>, options: AtomicOptions): Promise<T>;
+export function atomic<T>(shared: import("./unit.js").Shared, sources: object, block: (connections: any, txn: import("./unit.js").BlockTransaction) => T | Promise<T>, options: AtomicOptions): Promise<T>;
 export type AtomicOptions = {
     /**
      * The idempotency key. If it already has an outcome, the block does not run.

@@ -13,8 +13,8 @@ export class Database {
     get isDistant(): boolean;
     /** @param {number} ms The duration of one of the package's own requests to the server. */
     noteRequest(ms: number): void;
-    /** @param {number} withinMs @param {"call" | "callOnce"} [how] @returns {Promise<Branch>} */
-    request(withinMs: number, how?: "call" | "callOnce" | undefined): Promise<Branch>;
+    /** @param {number} withinMs @returns {Promise<Branch>} */
+    request(withinMs: number, once?: boolean): Promise<Branch>;
     /** @param {number} withinMs @param {Branch & {keep_ms?: number, overlap_ms?: number}} answer @returns {Branch} */
     receive(withinMs: number, answer: Branch & {
         keep_ms?: number;

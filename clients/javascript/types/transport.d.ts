@@ -1,15 +1,23 @@
 /**
- * Yields the milliseconds that are left, with growing random pauses in between.
- * @param {number} ms
+ * @typedef {object} Delivery The terms of a request, and the record of its copies.
+ * @property {boolean} possible Whether a gateway may act on the request.
+ * @property {boolean} [repeated] Whether that was so before the last copy.
+ * @property {number} [waitedMs] This much of the timeout has passed before the call.
+ * @property {number} [withinMs] A block's branch timeout. For that long, the request is urgent: it leaves a silent
+ *   gateway early, and makes only short pauses.
  */
-export function attempts(ms: number): AsyncGenerator<number, void, unknown>;
+/**
+ * Yields the milliseconds that are left, with growing random pauses in between.
+ * @param {number} ms @param {number} urgentUntil The pauses stay short until performance.now() reaches this value.
+ */
+export function attempts(ms: number, urgentUntil?: number): AsyncGenerator<number, void, unknown>;
 /** @param {string} path @param {object} parameters */
 export function withQuery(path: string, parameters: object): string;
 export class Transport {
     /** @param {string[]} urls @param {string | undefined} token @param {number} timeoutMs */
     constructor(urls: string[], token: string | undefined, timeoutMs: number);
     urls: string[];
-    url: string;
+    gateways: Gateways;
     timeoutMs: number;
     entrance: Entrance;
     start: SlowStart;
@@ -18,20 +26,14 @@ export class Transport {
     /**
      * The answer, also that a key or an outcome was not found.
      * @param {string} method @param {string} path @param {string} [body] @param {string} [id]
-     * @param {{possible: boolean, repeated?: boolean, waitedMs?: number}} [delivery] Records whether a gateway may act on
-     *   the request. Its wait counts toward the timeout.
-     * @param {Record<string, string>} [headers]
+     * @param {Delivery} [delivery] @param {Record<string, string>} [headers]
      */
-    call(method: string, path: string, body?: string | undefined, id?: string | undefined, delivery?: {
-        possible: boolean;
-        repeated?: boolean | undefined;
-        waitedMs?: number | undefined;
-    } | undefined, headers?: Record<string, string> | undefined): Promise<any>;
+    call(method: string, path: string, body?: string | undefined, id?: string | undefined, delivery?: Delivery | undefined, headers?: Record<string, string> | undefined): Promise<any>;
     /**
      * Gives each gateway one short try.
-     * @param {string} method @param {string} path
+     * @param {string} method @param {string} path @param {number} withinMs
      */
-    callOnce(method: string, path: string): Promise<any>;
+    callOnce(method: string, path: string, withinMs: number): Promise<any>;
     /**
      * Sends the first commit of a generated id, which can wait or be refused here.
      * @param {string} id @param {string[]} ops @param {string} body @param {string} preference
@@ -39,12 +41,19 @@ export class Transport {
     commitNew(id: string, ops: string[], body: string, preference: string): Promise<any>;
     /**
      * @param {string} method @param {string} id @param {string} [body]
-     * @param {{possible: boolean, waitedMs?: number}} [delivery]
+     * @param {Delivery} [delivery]
      */
-    callId(method: string, id: string, body?: string | undefined, delivery?: {
-        possible: boolean;
-        waitedMs?: number | undefined;
-    } | undefined, preference?: string): Promise<any>;
+    callId(method: string, id: string, body?: string | undefined, delivery?: Delivery | undefined, preference?: string): Promise<any>;
+    /**
+     * Rejects if the operations cannot commit now. A gateway of release 0.4.0 does not know the path.
+     * @param {string[]} ops as JSON texts @param {number} withinMs
+     */
+    preflight(ops: string[], withinMs: number): Promise<void>;
+    /**
+     * Waits for the databases to confirm a commit. It rejects only with Mixed.
+     * @param {string} id @param {number} withinMs @param {number} first The performance.now() of the commit request.
+     */
+    confirm(id: string, withinMs: number, first: number): Promise<boolean>;
     /** @param {object} parameters */
     pages(parameters: object): AsyncGenerator<any, void, unknown>;
     /**
@@ -57,5 +66,28 @@ export class Transport {
     }): AsyncGenerator<any, void, unknown>;
     #private;
 }
+/**
+ * The terms of a request, and the record of its copies.
+ */
+export type Delivery = {
+    /**
+     * Whether a gateway may act on the request.
+     */
+    possible: boolean;
+    /**
+     * Whether that was so before the last copy.
+     */
+    repeated?: boolean | undefined;
+    /**
+     * This much of the timeout has passed before the call.
+     */
+    waitedMs?: number | undefined;
+    /**
+     * A block's branch timeout. For that long, the request is urgent: it leaves a silent
+     * gateway early, and makes only short pauses.
+     */
+    withinMs?: number | undefined;
+};
+import { Gateways } from "./gateways.js";
 import { Entrance } from "./entrance.js";
 import { SlowStart } from "./slow-start.js";

@@ -94,6 +94,7 @@ export type Branch = {
     begin: string[];
     prepare: string[];
     prepare_with_id?: string[];
+    impaired?: boolean;
 };
 /**
  * Null for writes, checks and absent keys.

@@ -14,9 +14,8 @@ from typing import AsyncGenerator, AsyncIterator, Awaitable, Callable, Generator
 
 from .aio_drivers import AsyncConnection, async_branch_on, uninterrupted
 from .aio_snapshot import AsyncSnapshot, read_at_point
-from .atomic import WITHIN_SECONDS
 from .background import AsyncBackground
-from .block import Block
+from .block import WITHIN_SECONDS, Block
 from .blocking import Step
 from .client import Client, Level
 from .drivers import OpenBranch

@@ -15,7 +15,6 @@ from .transaction import Transaction
 if TYPE_CHECKING:
     from .client import Client
 
-WITHIN_SECONDS = 10.0
 DEFERRED_BODY = ("atomic() cannot decorate an async function or a generator, whose body would run after the commit; "
                  "move the work into an ordinary function")
 P = ParamSpec("P")

@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 import inspect
-from contextlib import contextmanager, suppress
+import time
+from contextlib import suppress
+from dataclasses import replace
 from functools import lru_cache
-from typing import TYPE_CHECKING, Any, Callable, Iterator, Mapping, NoReturn, TypeVar
+from typing import TYPE_CHECKING, Any, Callable, Mapping, NoReturn, TypeVar
 
 from .background import Background
 from .blocking import Step
 from .drivers import UNNAMED, Connection, OpenBranch, driver_connection, is_psycopg, is_xa, report_mixed
-from .errors import Aborted, Error, Refused, Unknown
+from .errors import Aborted, Error, Mixed, Refused
 from .names import Spare
 from .psycopg_branches import psycopg_branch_on
 from .requests import PARTICIPANT_WAIT_SECONDS, Requests
@@ -22,6 +24,7 @@ from .xa import XaBranch
 if TYPE_CHECKING:
     from .client import Client
 
+WITHIN_SECONDS = 10.0
 Self = TypeVar("Self", bound="Block")
 T = TypeVar("T")
 MakeBranch = Callable[[str, Connection, Branch, bool], OpenBranch]
@@ -69,6 +72,12 @@ class Block(Operations):
     def _needs_assent(self) -> bool:
         return self._id_known or not self.empty
 
+    @property
+    def _within(self) -> float:
+        """The shortest timeout of the branches."""
+        return min((open.within or open.name and open.name.within or WITHIN_SECONDS for open in self._branches),
+                   default=WITHIN_SECONDS)
+
     def commit(self, id: str | None = None) -> NoReturn:
         """Raises RuntimeError, because the transaction commits when its block ends."""
         raise RuntimeError("this transaction commits together with its connections; do not call its commit()")
@@ -94,8 +103,7 @@ class Block(Operations):
         names = self._client._names
         if spare := names.take_spare(database, within):
             return spare
-        with nothing_sent():
-            return await self._wait(lambda: names.request_for_block(database, within))
+        return await self._wait(lambda: names.request_for_block(database, within))
 
     async def _branch_on(self, database: str, connection: Connection, within: float, *, bracketed: bool,
                          counts_writes: bool, make: MakeBranch | None) -> OpenBranch:
@@ -124,7 +132,7 @@ class Block(Operations):
     async def _begin_all(self, connections: Mapping[str, Connection], within: float,
                          make: MakeBranch | None = None) -> None:
         if self._id_known:
-            await self._wait(lambda: refuse_reuse(self._client, self._id))
+            await self._wait(lambda: refuse_reuse(self._client, self._id, within))
         many = len(connections) > 1
         for database, connection in connections.items():
             open = await self._branch_on(database, connection, within, bracketed=many, counts_writes=many, make=make)
@@ -203,6 +211,9 @@ class Block(Operations):
         for open in writers:
             if open.within is not None and open.name is not None:
                 open.accept(open.name.branch)
+        if not self.empty and any(open.name and open.name.impaired for open in self._branches):
+            body = self._body()
+            await self._wait(lambda: self._transport.preflight(body, self._within))
         if not self._id_known:  # For an old id, the gateway would first ask the coordinators about lost receipts.
             self._id = self._unsent_id = new_id(self._client._id_prefix)
         for open in writers:
@@ -335,9 +346,10 @@ class Block(Operations):
     def _send(self, writers: list[OpenBranch]) -> None:
         names, label = self._client._names, self._headers.get("Prefer", "")
         prefer = ", ".join(filter(None, [label or self._transport.headers.get("Prefer"), "assent-next"]))
+        first, within = time.monotonic(), self._within
         try:
             headers = {**self._headers, "Prefer": prefer}
-            answer = self._transport.call_id("PUT", self.id, self._request, headers, self._delivery)
+            answer = self._transport.call_id("PUT", self.id, self._request, headers, self._delivery, within)
         except (Aborted, Refused) as error:
             self._transport.entrance.hear(error, self._ops[:len(self._ops) - len(writers)], label)
             if error.reason == "MAP_CHANGED":
@@ -347,6 +359,12 @@ class Block(Operations):
         for open, offer in zip(reversed(writers), reversed(answer.get("next", [])), strict=False):
             if offer and open.name:
                 names.keep(names.receive(open.database, open.name.within, offer))
+        try:
+            if self.committed.databases == "unconfirmed" and self._transport.confirm(self._id, within, first):
+                self.committed = replace(self.committed, databases="committed")
+        except Mixed:
+            self.committed = None
+            raise
 
     async def _undo(self, branches: list[OpenBranch]) -> None:
         for open in branches:
@@ -364,26 +382,16 @@ class Block(Operations):
 
 
 def cannot_commit(error: BaseException | None) -> bool:
-    """Whether the only copy of a commit request has failed for certain.
+    """Whether the id has aborted, or the only copy of its commit request was refused.
 
     The package then rolls back the branches itself, because no participant ends one that is in the wrong database.
     """
-    return isinstance(error, (Aborted, Refused)) and not error._repeated
+    return isinstance(error, Aborted) or isinstance(error, Refused) and not error._repeated
 
 
-@contextmanager
-def nothing_sent() -> Iterator[None]:
-    """Reports an unreachable gateway as Refused before the commit request, when no outcome is in doubt."""
-    try:
-        yield
-    except Unknown as error:
-        raise Refused({"reason": error.reason, "message": error.message}) from error
-
-
-def refuse_reuse(client: Client, id: str) -> None:
-    with nothing_sent():
-        if client.outcome(id) is not None:
-            raise Refused({"reason": "ID_REUSED", "message": "this id has already committed", "id": id})
+def refuse_reuse(client: Client, id: str, within: float) -> None:
+    if client._transport.call_id("GET", id, within=within)["status"] == "committed":
+        raise Refused({"reason": "ID_REUSED", "message": "this id has already committed", "id": id})
 
 
 @lru_cache(maxsize=16)

@@ -8,7 +8,8 @@ from contextlib import AbstractContextManager
 from typing import Callable, Generator, Iterator, Literal, Mapping, Sequence, TypeVar
 from urllib.parse import quote
 
-from .atomic import WITHIN_SECONDS, BlockManager, run_atomically
+from .atomic import BlockManager, run_atomically
+from .block import WITHIN_SECONDS
 from .drivers import Connection
 from .errors import Aborted
 from .names import Names
@@ -115,7 +116,7 @@ class Client:
 
         The branch is rolled back unless a commit includes it `within` so many seconds after it is prepared.
         """
-        return self._names.request(database, within).branch
+        return self._names.request(database, within, for_block=False).branch
 
     def get(self, key: Data, *, level: Level | None = None, bound: str | None = None, session: str | None = None,
             timestamp: int | None = None, at: str | None = None) -> Entry | None:

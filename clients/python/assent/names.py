@@ -35,6 +35,7 @@ class Spare(NamedTuple):
     database: str
     within: float | None
     expiry: float
+    impaired: bool  # Whether a part of the cluster was unavailable.
 
 
 class Names:
@@ -48,16 +49,18 @@ class Names:
         # The key begins with the process, because a forked child must not use its parent's names.
         self.spares: dict[tuple[int, str, float | None], deque[Spare]] = defaultdict(deque)
 
-    def request(self, database: str, within: float | None, briefly: bool = False) -> Spare:
+    def request(self, database: str, within: float | None, briefly: bool = False, for_block: bool = True) -> Spare:
         query = "" if within is None else f"?within={round(within * 1000)}ms"
-        answer = self.transport.call("POST", "/v1/branches/" + quote(database, safe="") + query, briefly=briefly)
+        answer = self.transport.call("POST", "/v1/branches/" + quote(database, safe="") + query, briefly=briefly,
+                                     within=within if for_block else None)
         return self.receive(database, within, answer)
 
     def receive(self, database: str, within: float | None, answer: Json) -> Spare:
         self.last[database, within] = Name(answer["branch"], time.monotonic())
         self.distances[database].threshold = answer.get("overlap_ms", math.inf) / 1000
         branch = Branch(answer["branch"], answer["begin"], answer["prepare"], answer.get("prepare_with_id"))
-        return Spare(branch, database, within, time.monotonic() + answer.get("keep_ms", 0) / 1000)
+        expiry = time.monotonic() + answer.get("keep_ms", 0) / 1000
+        return Spare(branch, database, within, expiry, answer.get("impaired", False))
 
     def keep(self, spare: Spare) -> None:
         if Transport.redirect is None:  # A sandbox may be replaced at any time.
@@ -97,9 +100,14 @@ class Names:
         return Name(f"{stem}{last.now_ms():012x}{id[12:17]}{random[:11]}{id[28:]}", time.monotonic())
 
 
+def cluster_of(name: str) -> str:
+    """A name is assent-CLUSTER-NODE-ID. The node may differ, because a new owner accepts its predecessor's names."""
+    return name.rsplit("-", 2)[0]
+
+
 def renamed(database: str, fresh: Branch, own: Name) -> Branch:
     """Returns the statements of a branch that the gateway has just named, with a derived name in them."""
-    if own.text[:-ID_DIGITS] != fresh.name[:-ID_DIGITS]:
+    if cluster_of(own.text) != cluster_of(fresh.name):
         why = "no gateway of this cluster had answered when it began"
     elif abs(own.now_ms() - Name(fresh.name, time.monotonic()).now_ms()) > SKEW_MS_MAX:
         why = "a clock has jumped since the last answer of a gateway"

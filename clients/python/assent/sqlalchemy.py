@@ -21,7 +21,8 @@ from sqlalchemy.exc import IllegalStateChangeError
 from sqlalchemy.orm import Session, SessionTransaction
 
 from .aio import AsyncClient
-from .atomic import WITHIN_SECONDS, Atomic
+from .atomic import Atomic
+from .block import WITHIN_SECONDS
 from .blocking import Step, run
 from .client import Client
 from .drivers import OpenBranch

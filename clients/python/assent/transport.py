@@ -1,6 +1,7 @@
 """Requests to gateways, repeated until one of them answers."""
 
 import json
+import math
 import os
 import random
 import ssl
@@ -15,10 +16,14 @@ from urllib.parse import quote, urlencode, urlsplit
 from .connections import PlainConnection, TlsConnection, UnixConnection, has_ended
 from .entrance import Entrance
 from .errors import Aborted, Mixed, Refused, Unknown
+from .gateways import Gateways, Health
 from .values import Json, as_bytes
 
 SILENCE_SECONDS = 25.0  # a gateway answers, or tells a watch its position, within ten
 BRIEF_SECONDS = 0.1  # An exchange waits one second longer than it asks the gateway to.
+PROBE_SECONDS = 2.0
+PATIENCE_SECONDS_MIN = 0.5  # However short its branch timeout is, a block waits this long for a response.
+URGENT_PAUSE_SECONDS = 0.1
 BODY_BYTES_MAX = 64 << 20  # beyond it a gateway hangs up before its refusal can be read
 
 
@@ -37,17 +42,20 @@ def with_query(path: str, **parameters: Any) -> str:
                                    for name, value in given(**parameters).items()})
 
 
-def back_off() -> Iterator[float]:
-    """Yields random pauses in seconds, without end. Their upper limit doubles from 10 ms to one second."""
+def back_off(urgent_until: float = -math.inf) -> Iterator[float]:
+    """Yields random pauses in seconds, without end. Their upper limit doubles from 10 ms to one second.
+
+    They stay short until time.monotonic() reaches `urgent_until`.
+    """
     limit = 0.01
     while True:
         yield random.uniform(0, limit)
-        limit = min(2 * limit, 1.0)
+        limit = min(2 * limit, URGENT_PAUSE_SECONDS if time.monotonic() < urgent_until else 1.0)
 
 
-def attempts(seconds: float) -> Iterator[float]:
+def attempts(seconds: float, urgent_until: float = -math.inf) -> Iterator[float]:
     """Yields the seconds that are left, with growing random pauses in between."""
-    end, pauses = time.monotonic() + seconds, back_off()
+    end, pauses = time.monotonic() + seconds, back_off(urgent_until)
     while seconds > 0:
         yield seconds
         time.sleep(next(pauses))
@@ -77,8 +85,8 @@ class Holds:
     def note_all(self, urls: Sequence[str], seconds: float) -> None:
         self._until = dict.fromkeys(urls, time.monotonic() + seconds)
 
-    def __contains__(self, url: str) -> bool:
-        return time.monotonic() < self._until.get(url, 0)
+    def __contains__(self, url: object) -> bool:
+        return time.monotonic() < self._until.get(str(url), 0)
 
 
 def answer_of(status: int, body: bytes, about_id: bool = False) -> Json:
@@ -109,6 +117,12 @@ def is_worth_repeating(refusal: Json, seconds_left: float) -> bool:
     return not refusal.get("sustained") and 2 * refusal["retry_after"] < seconds_left
 
 
+def close_all(connections: list[HTTPConnection]) -> None:
+    with suppress(IndexError):  # Another thread can take the last one.
+        while True:
+            connections.pop().close()
+
+
 class Transport:
     redirect: ClassVar[Callable[[], str] | None] = None
     """During an application's tests, returns the URL that replaces those of all clients."""
@@ -116,7 +130,8 @@ class Transport:
     def __init__(self, urls: Sequence[str], token: str | None, timeout: float, tls: ssl.SSLContext | None) -> None:
         if not urls or timeout <= 0:
             raise ValueError("a client needs at least one URL and a timeout greater than 0")
-        self.urls, self.url = list(dict.fromkeys(urls)), urls[0]
+        self.urls = list(dict.fromkeys(urls))
+        self.gateways = Gateways(self.urls)
         self.timeout, self.tls = timeout, tls
         self.entrance = Entrance()
         self.headers = given(Authorization=token and f"Bearer {token.strip()}") | {"Content-Type": "application/json"}
@@ -138,22 +153,32 @@ class Transport:
         return PlainConnection(parts.netloc)
 
     def close(self) -> None:
-        for connections in self.idle.values():
-            while connections:
-                connections.pop().close()
+        for connections in list(self.idle.values()):
+            close_all(connections)
 
-    def pass_over(self, url: str) -> None:
-        self.url = self.urls[(self.urls.index(url) + 1) % len(self.urls)]
+    def avoid(self, url: str) -> None:
+        """The idle connections to a gateway that has not responded would probably not respond either."""
+        self.gateways.note(url, Health.SILENT)
+        close_all(self.idle[os.getpid(), url])
 
-    def exchange(self, url: str, method: str, path: str, body: bytes | None, seconds: float,
-                 extra: dict[str, str], delivery: Delivery | None = None) -> tuple[HTTPResponse, bytes]:
+    def probe(self, url: str) -> None:
+        if Transport.redirect:
+            return
+        with suppress(OSError, HTTPException), closing(self.connection(url)) as connection:
+            connection.timeout = PROBE_SECONDS
+            connection.request("GET", base_path(url) + "/readyz", headers=self.headers)
+            with connection.getresponse() as response:
+                self.gateways.note(url, Health.FAILING if is_passing(response.status) else Health.WORKING)
+
+    def exchange(self, url: str, method: str, path: str, body: bytes | None, seconds: float, patience: float,
+                 extra: dict[str, str], deliveries: Sequence[Delivery]) -> tuple[HTTPResponse, bytes]:
         url = Transport.redirect() if Transport.redirect else url
         idle = self.idle[os.getpid(), url]
         try:
             connection = idle.pop()
         except IndexError:
             connection = self.connection(url)
-        connection.timeout = seconds + 1  # the gateway's own time-out names the cause
+        connection.timeout = min(seconds + 1, patience)  # The gateway's own timeout names the cause.
         try:
             if connection.sock is not None and has_ended(connection.sock):
                 connection.close()
@@ -162,7 +187,7 @@ class Transport:
             else:
                 connection.sock.settimeout(connection.timeout)
             headers = {**self.headers, **extra, "Assent-Timeout": f"{int(seconds * 1000) + 1}ms"}
-            if delivery:
+            for delivery in deliveries:
                 delivery.is_possible = True
             connection.request(method, base_path(url) + path, body, headers)
             response = connection.getresponse()
@@ -174,28 +199,35 @@ class Transport:
         return answer
 
     def call(self, method: str, path: str, body: bytes | None = None, id: str | None = None,
-             briefly: bool = False, headers: dict[str, str] | None = None, delivery: Delivery | None = None) -> Json:
-        """The answer, also that a key or an outcome was not found. With `briefly`, each gateway gets one short try."""
+             briefly: bool = False, headers: dict[str, str] | None = None, delivery: Delivery | None = None,
+             within: float | None = None, timeout: float | None = None) -> Json:
+        """The answer, also that a key or an outcome was not found. With `briefly`, each gateway gets one short try.
+
+        A block gives its branch timeout in `within`. For that long, the request is urgent: it leaves a silent gateway
+        early, and makes only short pauses.
+        """
         failure: Json = {}
         tls_refused: set[str] = set()
         repeated = False  # Whether an earlier attempt may have reached a gateway.
-        holds = Holds()
+        holds, delivery = Holds(), delivery or Delivery()
+        was_possible = delivery.is_possible
         decides, first = method in ("PUT", "DELETE"), time.monotonic()
-        for left in [BRIEF_SECONDS] * len(self.urls) if briefly else attempts(self.timeout):
-            url, age_ms = self.url, int((time.monotonic() - first) * 1000) + 1
-            if url in holds:
-                self.pass_over(url)
+        timeout, urgent_until = timeout or self.timeout, first + (within or 0)
+        for left in [BRIEF_SECONDS] * len(self.urls) if briefly else attempts(timeout, urgent_until):
+            if (url := self.gateways.choose(holds, self.probe)) is None:
                 continue
+            age_ms, is_urgent = int((time.monotonic() - first) * 1000) + 1, time.monotonic() < urgent_until
             extra = {"Idempotency-Age": str(age_ms)} if repeated and method == "PUT" else {}
             extra.update(headers or {})
+            seconds, copy = min(left, self.timeout / 3, 299), Delivery()
+            patience = max(within / 4, PATIENCE_SECONDS_MIN) if within and is_urgent else math.inf
             try:
-                seconds = min(left, self.timeout / 3, 299)
-                response, text = self.exchange(url, method, path, body, seconds, extra, delivery)
+                response, text = self.exchange(url, method, path, body, seconds, patience, extra, [delivery, copy])
             except (OSError, HTTPException) as error:
                 failure = {"reason": "CONNECTION", "message": f"{url}: {error}"}
-                self.pass_over(url)
+                self.avoid(url)
                 if not is_tls_refusal(error):
-                    repeated = True
+                    repeated |= copy.is_possible
                     continue
                 failure["reason"] = "TLS"
                 tls_refused.add(url)
@@ -207,9 +239,11 @@ class Transport:
             status = response.status
             failure = answer_of(status, text, id is not None)
             reason = failure.get("reason")
+            self.gateways.note(url, Health.WORKING)
             if reason is None or (reason == "NOT_FOUND" and not decides):
                 return failure
-            holds.note(url, response)
+            if not is_urgent or status == 429 or "retry_after" in failure:
+                holds.note(url, response)
             failure["repeated"] = repeated
             if failure.get("status") == "aborted":
                 raise Aborted(failure)
@@ -218,13 +252,12 @@ class Transport:
             if reason == "FORGOTTEN":
                 break
             if failure.get("status") == "refused" and "retry_after" in failure and not (repeated and decides):
-                if not is_worth_repeating(failure, first + self.timeout - time.monotonic()):
+                if not is_worth_repeating(failure, first + timeout - time.monotonic()):
                     raise Refused(failure)
-                if delivery:
-                    delivery.is_possible = repeated
+                delivery.is_possible = repeated or was_possible
                 holds.note_all(self.urls, failure["retry_after"])
             elif is_passing(status) or (reason == "HTTP" and (status == 200 or decides and not repeated)):
-                self.pass_over(url)
+                self.gateways.note(url, Health.FAILING)
                 repeated = True
             elif repeated and decides and reason != "ID_REUSED":
                 break  # this copy did nothing, but an earlier one may have committed
@@ -232,16 +265,37 @@ class Transport:
                 raise Refused(failure)
         if "retry_after" in failure and not repeated:
             raise Refused(failure)
+        if within and not (decides and delivery.is_possible):  # The block can still roll back.
+            raise Refused({"reason": failure["reason"], "message": failure["message"], "id": id})
         raise Unknown({**failure, "id": id})
 
     def call_id(self, method: str, id: str, body: bytes | None = None, headers: dict[str, str] | None = None,
-                delivery: Delivery | None = None) -> Json:
+                delivery: Delivery | None = None, within: float | None = None, timeout: float | None = None) -> Json:
         if not isinstance(id, str):
             raise TypeError("the id must be a str")
         if body is not None and len(body) > BODY_BYTES_MAX:
             raise Refused({"reason": "TOO_LARGE", "id": id,
                            "message": f"the transaction is too large ({len(body)} bytes); split it"})
-        return self.call(method, "/v1/txn/" + quote(id, safe=""), body, id, headers=headers, delivery=delivery)
+        return self.call(method, "/v1/txn/" + quote(id, safe=""), body, id, False, headers, delivery, within, timeout)
+
+    def preflight(self, body: bytes, within: float) -> None:
+        """Raises Refused if the operations cannot commit now. A gateway of release 0.4.0 does not know the path."""
+        try:
+            self.call("POST", "/v1/preflight", body, within=within)
+        except Refused as error:
+            if error.reason != "NO_ROUTE":
+                raise
+
+    def confirm(self, id: str, within: float, first: float) -> bool:
+        """Waits for the databases to confirm a commit that was requested at the time `first`. It raises only Mixed."""
+        try:
+            for left in attempts(first + self.timeout - time.monotonic(), first + within):
+                answer = self.call_id("GET", id, within=within, timeout=left)
+                if answer.get("databases") != "unconfirmed":
+                    return bool(answer["status"] == "committed")
+        except (Aborted, Refused, Unknown):
+            pass
+        return False
 
     def pages(self, **parameters: Any) -> Iterator[Json]:
         path: str | None = with_query("/v1/keys", **parameters)
@@ -252,8 +306,6 @@ class Transport:
 
     def stream(self, url: str, path: str, holds: Holds) -> Iterator[Json]:
         """The data of server-sent events, until the connection ends."""
-        if url in holds:
-            return
         target = Transport.redirect() if Transport.redirect else url
         with closing(self.connection(target)) as connection:
             connection.timeout = SILENCE_SECONDS
@@ -273,7 +325,8 @@ class Transport:
         tls_refused: set[str] = set()
         holds = Holds()
         while next(tries, None) is not None:
-            url = self.url
+            if (url := self.gateways.choose(holds, self.probe)) is None:
+                continue
             try:
                 for event in self.stream(url, with_query("/v1/watch", since=since, **keys), holds):
                     if "reason" in event:
@@ -281,11 +334,15 @@ class Transport:
                     since, tries = int(event["timestamp"]), attempts(self.timeout)
                     tls_refused.clear()
                     yield event
-            except (OSError, HTTPException, Unknown) as error:
+                self.gateways.note(url, Health.FAILING)
+            except Unknown as error:
                 why = f"{url}: {error}"
+                self.gateways.note(url, Health.FAILING)
+            except (OSError, HTTPException) as error:
+                why = f"{url}: {error}"
+                self.avoid(url)
                 if is_tls_refusal(error):
                     tls_refused.add(url)
                 if len(tls_refused) == len(self.urls):
                     raise Refused({"reason": "TLS", "message": why}) from error
-            self.pass_over(url)
         raise Unknown({"reason": "CONNECTION", "message": why})

@@ -8,7 +8,8 @@ from typing import Iterable, Iterator, Mapping
 
 from django.db import connections, transaction
 
-from ..atomic import WITHIN_SECONDS, Atomic, block_manager
+from ..atomic import Atomic, block_manager
+from ..block import WITHIN_SECONDS
 from ..client import Client
 from .checks import check_django
 from .config import named_aliases

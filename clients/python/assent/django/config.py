@@ -9,7 +9,7 @@ from typing import NamedTuple
 from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured
 
-from ..atomic import WITHIN_SECONDS
+from ..block import WITHIN_SECONDS
 from ..client import Client
 
 CLIENT_KEYS = ("TOKEN", "TIMEOUT", "TLS", "ID_PREFIX", "ONE_PHASE", "COMBINE")

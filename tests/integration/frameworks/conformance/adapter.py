@@ -59,6 +59,7 @@ def answering():
 
 class Driver:
     integrity = psycopg.IntegrityError, psycopg2.IntegrityError, asyncpg.UniqueViolationError
+    within, asked = WITHIN, None
 
     def __init__(self, kind):
         self.c = {name: self.connect(kind, name) for name in DATABASES}
@@ -76,7 +77,7 @@ class Driver:
                 connection.close()
 
     def run(self):
-        with db.atomic(self.c, within=WITHIN) as self.txn:
+        with db.atomic(self.c, within=self.within) as self.txn:
             self.block()
 
     def snapshot(self):
@@ -129,6 +130,9 @@ class Driver:
 
     def put(self, key):
         self.txn.put(key, "")
+
+    def ask(self, _):
+        self.asked = self.txn
 
     def id(self, id):
         self.txn.id = id
@@ -310,6 +314,10 @@ while (fields := read()) != [""]:
         say("+".join(heard) or "nothing")
         heard.clear()
         continue
+    if fields[0] == "gateways":
+        db, driver.within = assent.Client(fields[2:], timeout=bank.DEADLINE), int(fields[1]) / 1000
+        say("ok")
+        continue
     if fields[0] == "queried":
         with answering():
             for name in driver.c:
@@ -325,8 +333,10 @@ while (fields := read()) != [""]:
                 previous.close()
         continue
     try:
+        driver.asked = None
         driver.run() if fields[0] == "begin" else driver.snapshot()
-        say("committed")
+        state = driver.asked and driver.asked.committed.databases
+        say("committed" + {None: "", "committed": " confirmed", "unconfirmed": " unconfirmed"}[state])
     except (Exception, asyncio.CancelledError) as error:
         answer = {assent.Mixed: "mixed", assent.Unknown: "unknown"}.get(type(error), "failed")
         answer += " integrity" * isinstance(error, driver.integrity)

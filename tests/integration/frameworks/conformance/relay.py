@@ -18,6 +18,11 @@ OVERLOADED = {"reason": "OVERLOADED", "message": "from the relay", "retry_after"
 HOUR_MS = 3600000
 GENERATED_ID = re.compile("0[0-9a-f]{35}")
 NO_POINT = 409, b'{"status": "refused", "reason": "NO_POINT", "message": "from the relay"}'
+UNREACHABLE = 424, b'{"status": "refused", "reason": "UNREACHABLE", "message": "from the relay"}'
+PREFLIGHTS = {"passes": (200, b"{}"), "refused": UNREACHABLE,
+              "unknown": (404, b'{"status": "refused", "reason": "NO_ROUTE", "message": "from the relay"}')}
+LOOKUPS = {"forgotten": FORGOTTEN,
+           "mixed": (500, b'{"status": "mixed", "reason": "MIXED", "message": "from the relay"}')}
 
 
 def background(function, *arguments):
@@ -31,6 +36,10 @@ def forward(method, path, body=b"", **headers):
         return response.status, response.read()
 
 
+def unconfirmed(status, body):
+    return status, json.dumps({**json.loads(body), "databases": "unconfirmed"}).encode()
+
+
 class Handler(BaseHTTPRequestHandler):
     def answer(self, status, body):
         with suppress(OSError):
@@ -38,7 +47,9 @@ class Handler(BaseHTTPRequestHandler):
                              % (status, len(body), body))
 
     def do_GET(self):
-        self.answer(*forward("GET", self.path))
+        response = forward("GET", self.path)
+        fault = self.server.lookups.pop(0) if self.server.lookups else ""
+        self.answer(*unconfirmed(*response) if fault == "unconfirmed" else LOOKUPS.get(fault, response))
 
     def do_DELETE(self):
         response = forward("DELETE", self.path)
@@ -54,13 +65,24 @@ class Handler(BaseHTTPRequestHandler):
             refused = self.server.point_fault == "NO_POINT"
             self.answer(*NO_POINT if refused else forward("POST", f"{self.path}&limit=5s"))
             return
+        if self.path == "/v1/preflight":
+            self.server.on_preflight(json.loads(self.rfile.read(int(self.headers["Content-Length"]))))
+            self.answer(*PREFLIGHTS[self.server.impaired or "passes"])
+            return
+        if self.server.names == "refused":
+            self.answer(*UNREACHABLE)
+            return
         self.server.step("request", b"POST")
         status, body = forward("POST", self.path.partition("?")[0] + "?within=2s" if self.server.hurried else self.path)
+        if self.server.names == "renamed" and b"XA START" in body:
+            body = re.sub(rb"(assent-[0-9a-f]+-)[0-9a-f]+-", rb"\g<1>fff-", body)
         self.answer(status, json.dumps(self.adapt(json.loads(body))).encode() if status == 200 else body)
 
     def adapt(self, branch):
         """Makes the id visible in a table, and the life of a name independent of the machine's speed."""
         branch["keep_ms"] = HOUR_MS if self.server.keeps_names and branch["keep_ms"] else 0
+        if self.server.impaired:
+            branch["impaired"] = True
         if self.server.distant:
             branch["overlap_ms"] = 0
         if branch["begin"][0].startswith("XA "):
@@ -96,6 +118,10 @@ class Handler(BaseHTTPRequestHandler):
             response = 409, json.dumps({"status": "aborted", "closed": {"ms": HOUR_MS, "op": 1}, **OVERLOADED}).encode()
         elif fault == "denied":
             response = 403, b'{"status": "refused", "reason": "DENIED", "message": "from the relay"}'
+        elif fault == "dropped":
+            response = 502, b""
+        elif fault == "unconfirmed":
+            response, self.server.lookups = unconfirmed(*self.commit(body)), " ".join(rest).split()
         else:
             response = MISPLACED if fault == "misplaced" else self.commit(body)
         step("response", b"PUT")
@@ -111,6 +137,10 @@ class Relay(ThreadingHTTPServer):
         self.faults = []  # One for each of the next commit requests.
         self.commits = []  # The id and the age of each commit request.
         self.branches = 0  # The number of branches in the last commit request.
+        self.lookups = []  # A fault for each of the next lookups of an outcome.
+        self.names = ""  # The fault of all requests for names.
+        self.impaired = ""  # If set, names say that the cluster is impaired, and this is a key of PREFLIGHTS.
+        self.on_preflight = lambda body: None
         self.points, self.point_fault, self.after_lapse = 0, "", None
         self.down = False  # Whether each connection is closed without an answer.
         self.keeps_names = False  # Whether a package may keep names for later blocks.

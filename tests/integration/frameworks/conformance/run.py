@@ -17,6 +17,7 @@ import assent
 import psycopg
 import pymysql
 from distance import LatePrepare, excess_trips
+from failover import Failover
 from relay import GENERATED_ID, Relay
 from traffic import Traffic
 
@@ -66,9 +67,9 @@ if chosen := os.environ.get("LIBRARIES", "").split():
     DRIVERS = {language: {name: traits for name, traits in each.items() if name in chosen}
                for language, each in LIBRARIES.items()}
 # Go takes an id only before the block. Java does not test for non-transactional tables in a prepare in MySQL.
-PACKAGES = {"python": "id probe one-phase native quiet elsewhere schema",
-            "nodejs": "id probe one-phase quiet schema elsewhere xa-readers",
-            "go": "probe one-phase native quiet elsewhere schema xa-readers", "java": ""}
+PACKAGES = {"python": "id probe one-phase native quiet elsewhere schema confirmation",
+            "nodejs": "id probe one-phase quiet schema elsewhere xa-readers confirmation",
+            "go": "probe one-phase native quiet elsewhere schema xa-readers confirmation", "java": "confirmation"}
 LOSE = {"ledger": "SELECT pg_terminate_backend(pg_backend_pid())"}
 # These steps precede the block, and need the trait of the same name.
 MODES = ["one-phase", "elsewhere", "shared", "ambient", "replica", "read-only", "queried"]
@@ -194,6 +195,8 @@ class Trial:
         self.earlier = prepared()
         relay.began_ms, usual_step = time.time_ns() // 10**6, relay.step
         relay.faults, relay.commits, relay.branches = [], [], 0
+        relay.lookups, relay.names, relay.on_preflight, self.preflights = [], "", self.note_preflight, 0
+        relay.impaired = next((step[9:] for step in steps if step.startswith("impaired ")), "")
         self.logged = LOG.stat().st_size
         snapshot = next((step[9:] for step in steps if step.startswith("snapshot")), None)
         if (self.expect(["ok"], "begin") if snapshot is None else self.begin_snapshot(snapshot)) == "ok":
@@ -205,6 +208,11 @@ class Trial:
             self.adapter.opened = None
         relay.down, relay.step = False, usual_step
         return self.faults
+
+    def note_preflight(self, body):
+        self.preflights += 1
+        if prepared() - self.earlier or [op.get("key") for op in body["ops"]] != [f"dc1/trial/{self.id}"]:
+            self.faults.append(f"the preflight {body} has followed a prepare, or has the wrong operations")
 
     def begin_snapshot(self, how):
         self.step("commit", f"{self.id}-before")
@@ -233,8 +241,12 @@ class Trial:
 
     def step(self, verb, *rest):
         match verb:
-            case _ if verb in ["needs", "open", "kill", "down", "snapshot", "distant", "in-prepare", *MODES]:
+            case "needs" | "open" | "kill" | "down" | "snapshot" | "distant" | "in-prepare" | "impaired":
                 pass
+            case _ if verb in MODES:
+                pass
+            case "names":
+                relay.names, self.adapter.opened = rest[0], None
             case "dated":
                 self.is_dated = True
                 time.sleep(0.005)
@@ -267,7 +279,7 @@ class Trial:
             case "use":
                 self.expect(["ok"], "sql", *rest, "USE trial_schema")
                 self.adapter.opened = None
-            case "branches" | "notified" | "warnings" | "says" | "points":
+            case "branches" | "notified" | "warnings" | "says" | "points" | "preflights":
                 if (found := self.observe(verb)) != rest[0]:
                     self.faults.append(f"{verb} {found} instead of {rest[0]}")
             case "put":
@@ -300,6 +312,8 @@ class Trial:
                 return str(relay.branches) if relay.commits else "none"
             case "points":
                 return str(relay.points)
+            case "preflights":
+                return str(self.preflights)
             case "notified":
                 query("ledger", "NOTIFY trial")  # Notifications arrive in the order of their commits.
                 return str(notifications.count(self.id))
@@ -449,6 +463,10 @@ def main(language, *command):
         for result in Traffic(relay, lambda driver: Trial(tapped, driver, [])).check(DRIVERS[language]):
             report(*result)
         tapped.close()
+    if not chosen and os.environ.get("SCENARIO", "") in "failover":
+        for result in Failover(relay, lambda: Trial(adapter, driver, ["only-postgresql"])).check():
+            report(driver, *result)
+        adapter.opened = None
     tapped = Adapter(command, **kills.environment)
     for driver, own in DRIVERS[language].items():
         traits = f"{own} {PACKAGES[language]}".split()

@@ -8,6 +8,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/lib/pq"
@@ -53,13 +54,13 @@ func isDuplicate(err error) bool {
 }
 
 func adapt() {
-	a, c, driver := &app{}, client, ""
+	a, c, driver, within := &app{}, client, "", patient
 	for fields := readFields(); fields[0] != ""; fields = readFields() {
 		switch fields[0] {
 		case "open":
 			a.close()
 			must(0, os.Setenv("PGOPTIONS", fields[2]))
-			a, c, driver = open(fields[1]), client, fields[1]
+			a, c, driver, within = open(fields[1]), client, fields[1], patient
 		case "elsewhere":
 			a.close()
 			a = openIn("postgres", driver)
@@ -68,16 +69,23 @@ func adapt() {
 		case "one-phase":
 			c = must(assent.NewClient(gatewayURL, assent.Config{Timeout: deadline}))
 			c.OnePhase = true
+		case "gateways":
+			c = must(assent.NewClient(fields[2], assent.Config{Timeout: deadline, Fallbacks: fields[3:]}))
+			within = assent.Within(must(time.ParseDuration(fields[1] + "ms")))
 		case "snapshot":
 			say("committed", "failed", c.Snapshot(ctx, a.databases, a.read))
 			continue
 		default:
 			ctx, cancel := context.WithCancel(ctx)
-			_, err := c.Atomic(ctx, a.databases, func(ctx context.Context, b *assent.Block) error {
+			commit, err := c.Atomic(ctx, a.databases, func(ctx context.Context, b *assent.Block) error {
 				return a.follow(ctx, cancel, b)
-			}, patient)
+			}, within)
 			cancel()
-			say("committed", "failed", err)
+			if err == nil && commit.Databases == "unconfirmed" {
+				say("committed unconfirmed", "", nil)
+			} else {
+				say("committed confirmed", "failed", err)
+			}
 			continue
 		}
 		fmt.Println("ok")
@@ -103,6 +111,7 @@ func (a *app) follow(ctx context.Context, cancel func(), b *assent.Block) (err e
 			err = a.call(ctx, b, fields[1], fields[2])
 		case "put":
 			b.Put(fields[1], nil)
+		case "ask": // Atomic returns the answer.
 		case "check":
 			b.Check(fields[1], assent.Exists())
 		case "cancel":

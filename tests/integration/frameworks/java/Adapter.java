@@ -1,3 +1,4 @@
+import assent.client.AssentClient;
 import assent.client.Snapshot;
 import assent.jta.AssentTransactionManager;
 import jakarta.transaction.HeuristicMixedException;
@@ -8,10 +9,12 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Scanner;
 import java.util.Set;
+import java.util.function.BooleanSupplier;
 import org.postgresql.PGConnection;
 import org.postgresql.ds.PGSimpleDataSource;
 
@@ -22,6 +25,7 @@ public record Adapter(boolean isAfter) implements Synchronization {
     private static final Set<String> MODES = new HashSet<>();
     static final List<String> HEARD = new ArrayList<>();
     private static Bank bank;
+    private static BooleanSupplier confirmation;
     /** This is null until the driver "spring" is opened, which is the last one. */
     private static SpringAdapter spring;
 
@@ -34,6 +38,9 @@ public record Adapter(boolean isAfter) implements Synchronization {
                 case "begin" -> HEARD.clear();
                 case "open" -> open(fields[1], fields[2]);
                 case "one-phase" -> bank.manager.setOnePhase(true);
+                case "gateways" -> bank = new Bank(
+                        AssentClient.builder(Arrays.copyOfRange(fields, 2, fields.length)).timeout(Bank.PATIENT).build(),
+                        Duration.ofMillis(Long.parseLong(fields[1])));
                 case "elsewhere" -> {
                     PGSimpleDataSource other = new PGSimpleDataSource();
                     other.setUrl(Bank.POOLS.get("ledger").getJdbcUrl().replace("/bank", "/postgres"));
@@ -47,6 +54,10 @@ public record Adapter(boolean isAfter) implements Synchronization {
                 case "heard" -> HEARD.isEmpty() ? "nothing" : String.join("+", HEARD);
                 default -> "ok";
             };
+            if (confirmation != null && answer.equals("committed")) {
+                answer += confirmation.getAsBoolean() ? " confirmed" : " unconfirmed";
+            }
+            confirmation = null;
             ANSWERS.println(answer.replace('\n', ' '));
         }
         System.exit(0);
@@ -128,6 +139,7 @@ public record Adapter(boolean isAfter) implements Synchronization {
             case "put" -> manager.operations().put(name, "");
             case "get" -> Snapshot.current().orElseThrow().get(name).orElseThrow(SQLException::new);
             case "check" -> manager.operations().checkValue(name, "");
+            case "ask" -> confirmation = manager.confirmation();
             case "id" -> manager.setTransactionId(name);
             case "after" -> manager.registerInterposedSynchronization(new Adapter(true));
             case "commit" -> bank.sources.get(name).getConnection().commit();

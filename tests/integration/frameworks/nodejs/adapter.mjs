@@ -9,8 +9,9 @@ const lines = createInterface({ input: process.stdin })[Symbol.asyncIterator]();
 const read = async () => (await lines.next()).value?.replaceAll("\\n", "\n").split("\t");
 const say = (word, error = "") => console.log(word, JSON.stringify(String(error)), error.id);
 const hookError = new Error("the hook's own error");
+const CONFIRMATIONS = { committed: " confirmed", unconfirmed: " unconfirmed" };
 let sources = {};
-let db, kind, adopted, mode;
+let db, kind, adopted, mode, withinMs, asked;
 const heard = [];
 /** A queue that restores each caller's context runs another request's work like this. */
 const inOtherRequest = AsyncResource.bind((work) => work());
@@ -41,6 +42,7 @@ async function block(controller, connections, txn) {
     get: async (key) => (await txn.get(key)).value,
     put: (key) => txn.put(key, ""),
     check: (key) => txn.check(key, { exists: true }),
+    ask: () => (asked = txn),
     id: (id) => (txn.id = id),
     after: () => afterCommit(connections.shop, () => Promise.reject(hookError)),
     cancel: () => new Promise(() => controller.abort()),
@@ -64,15 +66,16 @@ function begin() {
   const controller = new AbortController();
   if (adopted && mode !== "ambient")
     return nested(sources, (handles) => block(controller, handles, db.txnOf(handles.ledger)));
-  return db.atomic(sources, block.bind(null, controller), { withinMs: 600_000, signal: controller.signal });
+  return db.atomic(sources, block.bind(null, controller), { withinMs, signal: controller.signal });
 }
 
 for (let fields; (fields = await read()); ) {
   const [verb, driver, options] = fields;
   if (verb === "begin" || verb === "snapshot") {
+    asked = undefined;
     const run = () => (verb === "begin" ? begin() : db.snapshot(sources, block.bind(null, null)));
     await (mode === "ambient" ? withNamespace(run) : run()).then(
-      () => say("committed"),
+      () => say(`committed${CONFIRMATIONS[asked?.committed.databases] ?? ""}`),
       (error) => say(answerTo(error), error),
     );
     continue;
@@ -81,7 +84,12 @@ for (let fields; (fields = await read()); ) {
     say(heard.splice(0).join("+") || "nothing");
     continue;
   }
-  mode = verb;
+  if (verb === "gateways") {
+    [db, withinMs] = [newClient(false, fields.slice(2)), Number(fields[1])];
+    say("ok");
+    continue;
+  }
+  [mode, withinMs] = [verb, 600_000];
   if (verb === "open") [process.env.PGOPTIONS, kind, adopted] = [options, ...driver.split("+")];
   if (verb !== "one-phase") {
     close(sources).catch(() => {}); // If a scenario has ended a connection, older versions of pg never finish this.

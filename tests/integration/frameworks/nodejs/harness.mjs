@@ -10,7 +10,7 @@ import { LIBRARIES, libraryOf, openLibrary, poolOf } from "./libraries.mjs";
 
 export const NAMES = (process.env.DATABASES || "ledger shop depot").split(" ");
 export const PATIENT_MS = 1000 * process.env.DEADLINE;
-export const newClient = (onePhase) => new Client(process.env.GATEWAY, { timeoutMs: PATIENT_MS, onePhase });
+export const newClient = (onePhase, urls = process.env.GATEWAY) => new Client(urls, { timeoutMs: PATIENT_MS, onePhase });
 export const db = newClient(false);
 
 export function settings(name) {

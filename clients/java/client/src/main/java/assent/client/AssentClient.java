@@ -35,10 +35,10 @@ public final class AssentClient {
     private AssentClient(Builder builder) {
         transport = new Transport(builder.urls, builder.token, builder.timeout, builder.tls);
         idPrefix = builder.idPrefix;
-        blocks = new Blocks(this, transport.entrance);
+        blocks = new Blocks(this, transport);
     }
 
-    /** Begins to configure a client that tries these gateways in turn. */
+    /** Begins to configure a client that uses the first of these gateways that works. */
     public static Builder builder(String... urls) {
         return new Builder(List.of(urls));
     }
@@ -68,17 +68,13 @@ public final class AssentClient {
 
     /** Commits at most once for this id. A repeated call with the same operations returns the first outcome. */
     public Commit commit(String id, Operations operations) {
-        return Commit.fromJson(request(id, operations, null).get());
+        return Commit.fromJson(request(id, operations, null, Duration.ZERO).get());
     }
 
     /** Builds a commit request with this thread's trace context. Any thread can then send it. */
-    Supplier<JsonNode> request(String id, Operations operations, String preference) {
+    Supplier<JsonNode> request(String id, Operations operations, String preference, Duration within) {
         Map<String, String> headers = new HashMap<>(preference == null ? Map.of() : Map.of("Prefer", preference));
-        ObjectNode body = Transport.object();
-        ArrayNode list = body.putArray("ops").addAll(operations.list);
-        if (operations instanceof Transaction transaction) {
-            list.addAll(transaction.conditions);
-        }
+        ObjectNode body = bodyOf(operations);
         if (!operations.waits) {
             body.put("nowait", true);
         }
@@ -90,7 +86,16 @@ public final class AssentClient {
         }
         Tracing.traceparent().ifPresent(value -> headers.put("traceparent", value));
         byte[] bytes = body.toString().getBytes(UTF_8);
-        return () -> call("PUT", id, bytes, headers);
+        return () -> call("PUT", id, bytes, new Attempts(transport.timeout, within, true), headers);
+    }
+
+    static ObjectNode bodyOf(Operations operations) {
+        ObjectNode body = Transport.object();
+        ArrayNode list = body.putArray("ops").addAll(operations.list);
+        if (operations instanceof Transaction transaction) {
+            list.addAll(transaction.conditions);
+        }
+        return body;
     }
 
     /** Commits as {@link #commit(String, Operations)} does, and never calls the predicate. */
@@ -123,13 +128,18 @@ public final class AssentClient {
      * @throws AbortedException if the id has aborted
      */
     public Optional<Commit> outcome(String id) {
-        return Optional.of(call("GET", id, NO_BODY, Map.of())).filter(answer -> !answer.has("reason")).map(Commit::fromJson);
+        return outcome(id, new Attempts(transport.timeout));
+    }
+
+    Optional<Commit> outcome(String id, Attempts attempts) {
+        return Optional.of(call("GET", id, NO_BODY, attempts, Map.of())).filter(answer -> !answer.has("reason"))
+                .map(Commit::fromJson);
     }
 
     /** Returns the commit of an id if there is one. Otherwise it makes sure that the id never commits. */
     public Optional<Commit> cancel(String id) {
         try {
-            return Optional.of(Commit.fromJson(call("DELETE", id, NO_BODY, Map.of())));
+            return Optional.of(Commit.fromJson(call("DELETE", id, NO_BODY, new Attempts(transport.timeout), Map.of())));
         } catch (AbortedException e) {
             return Optional.empty();
         }
@@ -156,21 +166,21 @@ public final class AssentClient {
 
     /** Names from 1 to 256 branches with one request, as {@link #newBranch} does. Use them within a few seconds. */
     public List<Branch> newBranches(String database, Duration within, int count) {
-        return newBranches(database, within, count, true);
+        return newBranches(database, within, count, new Attempts(transport.timeout));
     }
 
     /** Names a branch as {@link #newBranch} does, but fails as soon as each gateway has failed once. */
     public Branch tryNewBranch(String database, Duration within) {
-        return newBranches(database, within, 1, false).get(0);
+        return newBranches(database, within, 1, new Attempts(transport.timeout, Duration.ZERO, false)).get(0);
     }
 
-    JsonNode requestNames(String database, Duration within, int count, boolean persists) {
+    JsonNode requestNames(String database, Duration within, int count, Attempts attempts) {
         return transport.call("POST", "/v1/branches/" + Bytes.of(database).percentEncoded()
-                + "?count=" + count + "&within=" + within.toMillis() + "ms", NO_BODY, null, persists, Map.of());
+                + "?count=" + count + "&within=" + within.toMillis() + "ms", NO_BODY, null, attempts, Map.of());
     }
 
-    private List<Branch> newBranches(String database, Duration within, int count, boolean persists) {
-        JsonNode answer = requestNames(database, within, count, persists);
+    private List<Branch> newBranches(String database, Duration within, int count, Attempts attempts) {
+        JsonNode answer = requestNames(database, within, count, attempts);
         Branch first = Branch.fromJson(answer);
         List<Branch> more = Transport.list(answer.path("more"), name -> first.renamed(name.asText()));
         return Stream.concat(Stream.of(first), more.stream()).toList();
@@ -235,8 +245,8 @@ public final class AssentClient {
         return transport.call("GET", path, NO_BODY, null);
     }
 
-    private JsonNode call(String method, String id, byte[] body, Map<String, String> headers) {
-        return transport.call(method, "/v1/txn/" + Bytes.of(id).percentEncoded(), body, id, true, headers);
+    private JsonNode call(String method, String id, byte[] body, Attempts attempts, Map<String, String> headers) {
+        return transport.call(method, "/v1/txn/" + Bytes.of(id).percentEncoded(), body, id, attempts, headers);
     }
 
     /** The settings of a client. */

@@ -13,13 +13,51 @@ import java.util.concurrent.ThreadLocalRandom;
 
 /** Spaces attempts by growing random pauses until a deadline. */
 final class Attempts {
+    /** However short its branch timeout is, a block waits this long for a response. */
+    private static final long PATIENCE_MILLIS_MIN = 500;
+    private static final long URGENT_PAUSE_MILLIS = 100;
+
+    private final long start = System.nanoTime();
     private final long deadline;
+    private final Duration within;
+    private final boolean persists;
     private final Map<String, Instant> holds = new HashMap<>();
     private final Set<String> tlsFailed = new HashSet<>();
     private long pauseMillis = 10;
 
     Attempts(Duration timeout) {
-        deadline = System.nanoTime() + timeout.toNanos();
+        this(timeout, Duration.ZERO, true);
+    }
+
+    /**
+     * Creates the attempts of one request.
+     *
+     * @param within a block's branch timeout, or zero. For that long, the request is urgent: it leaves a silent gateway
+     *     early, and makes only short pauses.
+     * @param persists false if each gateway gets only one attempt
+     */
+    Attempts(Duration timeout, Duration within, boolean persists) {
+        this.deadline = start + timeout.toNanos();
+        this.within = within;
+        this.persists = persists;
+    }
+
+    boolean persists() {
+        return persists;
+    }
+
+    boolean isForBlock() {
+        return !within.isZero();
+    }
+
+    boolean isUrgent() {
+        return System.nanoTime() - start < within.toNanos();
+    }
+
+    /** Returns how long to wait for a gateway that has this timeout. It then reports the cause itself. */
+    Duration patience(long timeoutMillis) {
+        long limit = isUrgent() ? Math.max(within.toMillis() / 4, PATIENCE_MILLIS_MIN) : Long.MAX_VALUE;
+        return Duration.ofMillis(Math.min(timeoutMillis + 1000, limit));
     }
 
     long millisLeft() {
@@ -55,16 +93,15 @@ final class Attempts {
         return tlsFailed.containsAll(transport.urls);
     }
 
-    /** Like {@link #pause}, but continues until the transport's current gateway may be asked again. */
-    boolean pauseFor(Transport transport) {
+    /** Pauses until a gateway may be asked, and returns it. Returns null if no further attempt may begin. */
+    String pauseFor(Transport transport) {
         while (pause()) {
-            String url = transport.url();
-            if (Instant.now().isAfter(holds.getOrDefault(url, Instant.MIN))) {
-                return true;
+            String url = transport.gateways.choose(each -> Instant.now().isBefore(holds.getOrDefault(each, Instant.MIN)));
+            if (url != null) {
+                return url;
             }
-            transport.passOver(url);
         }
-        return false;
+        return null;
     }
 
     /** Pauses, and returns whether another attempt may begin. An interrupt ends the attempts and stays set. */
@@ -75,7 +112,7 @@ final class Attempts {
             Thread.currentThread().interrupt();
             return false;
         }
-        pauseMillis = Math.min(2 * pauseMillis, 1000);
+        pauseMillis = Math.min(2 * pauseMillis, isUrgent() ? URGENT_PAUSE_MILLIS : 1000);
         return millisLeft() > 0;
     }
 }

@@ -1,9 +1,12 @@
 package assent.client;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -18,11 +21,12 @@ public final class Blocks {
      * A name under which nothing has been prepared. The times are values of {@link System#nanoTime}.
      *
      * @param overlap the round-trip time from which a database is distant, or null if the gateway does not say
+     * @param impaired whether a part of the cluster was unavailable
      */
     public record Name(String database, Duration within, Branch branch, long receivedNanos, long expiryNanos,
-            Duration overlap) {
+            Duration overlap, boolean impaired) {
         public Name(String database, Duration within, Branch branch, long receivedNanos, long expiryNanos) {
-            this(database, within, branch, receivedNanos, expiryNanos, null);
+            this(database, within, branch, receivedNanos, expiryNanos, null, false);
         }
     }
 
@@ -30,12 +34,14 @@ public final class Blocks {
     }
 
     private final AssentClient client;
+    private final Transport transport;
     private final Entrance entrance;
     private final Map<Key, Queue<Name>> spares = new ConcurrentHashMap<>();
 
-    Blocks(AssentClient client, Entrance entrance) {
+    Blocks(AssentClient client, Transport transport) {
         this.client = client;
-        this.entrance = entrance;
+        this.transport = transport;
+        this.entrance = transport.entrance;
     }
 
     /** Asks the gateway only if no earlier transaction has left a name. */
@@ -48,7 +54,22 @@ public final class Blocks {
         Operations slot = new Operations();
         slot.list.addObject().put("database", database);
         entrance.check(null, slot);
-        return nameOf(database, within, entrance.listen(slot, () -> client.requestNames(database, within, 1, true)));
+        return nameOf(database, within,
+                entrance.listen(slot, () -> client.requestNames(database, within, 1, attempts(within))));
+    }
+
+    /** Requests a name, and fails as soon as each gateway has failed once. */
+    public Branch tryName(String database, Duration within) {
+        return Branch.fromJson(client.requestNames(database, within, 1, new Attempts(transport.timeout, within, false)));
+    }
+
+    /** Does the work of {@link AssentClient#outcome} for a transaction with this branch timeout. */
+    public Optional<Commit> outcome(String id, Duration within) {
+        return client.outcome(id, attempts(within));
+    }
+
+    private Attempts attempts(Duration within) {
+        return new Attempts(transport.timeout, within, true);
     }
 
     /** Takes back the name of a branch that was rolled back before any attempt to prepare it. */
@@ -65,15 +86,43 @@ public final class Blocks {
         entrance.check(id, operations);
     }
 
-    /** Commits operations that end with one branch for each of these names. */
-    public void commit(String id, Operations operations, List<Name> names) {
-        send(client.request(id, operations, "assent-next"), operations, names);
+    /**
+     * Call this before the first prepare. It sends a request only if one of the transaction's names is impaired.
+     *
+     * @throws RefusedException if these operations cannot commit now
+     */
+    public void preflight(Operations operations, List<Name> names) {
+        if (operations.isEmpty() || names.stream().noneMatch(Name::impaired)) {
+            return;
+        }
+        try {
+            byte[] body = AssentClient.bodyOf(operations).toString().getBytes(UTF_8);
+            transport.call("POST", "/v1/preflight", body, null, attempts(withinOf(names)), Map.of());
+        } catch (RefusedException e) {
+            // A gateway of release 0.4.0 does not know the path.
+            if (!e.reason().equals("NO_ROUTE")) {
+                throw e;
+            }
+        }
+    }
+
+    /**
+     * Commits operations that end with one branch for each of these names.
+     *
+     * @return whether all databases and services have confirmed the commit
+     */
+    public boolean commit(String id, Operations operations, List<Name> names) {
+        return send(id, client.request(id, operations, "assent-next", withinOf(names)), operations, names);
     }
 
     /** Does the work of {@link #commit} on another thread. */
-    public CompletableFuture<Void> commitInBackground(String id, Operations operations, List<Name> names) {
-        Supplier<JsonNode> request = client.request(id, operations, "assent-next");
-        return CompletableFuture.runAsync(() -> send(request, operations, names), Transport.BACKGROUND);
+    public CompletableFuture<Boolean> commitInBackground(String id, Operations operations, List<Name> names) {
+        Supplier<JsonNode> request = client.request(id, operations, "assent-next", withinOf(names));
+        return CompletableFuture.supplyAsync(() -> send(id, request, operations, names), Transport.BACKGROUND);
+    }
+
+    private static Duration withinOf(List<Name> names) {
+        return names.stream().map(Name::within).min(Duration::compareTo).orElse(Duration.ZERO);
     }
 
     /** Waits for a commit in the background, and throws its error. After an interrupt, the request continues. */
@@ -87,10 +136,12 @@ public final class Blocks {
         }
     }
 
-    private void send(Supplier<JsonNode> request, Operations operations, List<Name> names) {
-        JsonNode next;
+    private boolean send(String id, Supplier<JsonNode> request, Operations operations, List<Name> names) {
+        Duration within = withinOf(names);
+        Attempts lookups = attempts(within);
+        JsonNode answer;
         try {
-            next = entrance.listen(operations, request).path("next");
+            answer = entrance.listen(operations, request);
         } catch (AbortedException e) {
             if (e.reason().equals("MAP_CHANGED")) {
                 spares.clear();
@@ -103,6 +154,7 @@ public final class Blocks {
             }
             throw e;
         }
+        JsonNode next = answer.path("next");
         int index = next.size() - names.size();
         for (Name used : names) {
             JsonNode offer = next.path(index++);
@@ -110,6 +162,24 @@ public final class Blocks {
                 keep(nameOf(used.database, used.within, offer));
             }
         }
+        return !answer.path("databases").asText().equals("unconfirmed")
+                || operations.waits && confirm(id, within, lookups);
+    }
+
+    /** Waits for the databases to confirm a commit. It throws only a {@link MixedException}. */
+    private boolean confirm(String id, Duration within, Attempts lookups) {
+        try {
+            for (boolean more = lookups.millisLeft() > 0; more; more = lookups.pause()) {
+                Optional<Commit> commit =
+                        client.outcome(id, new Attempts(Duration.ofMillis(lookups.millisLeft()), within, true));
+                if (commit.isEmpty() || commit.get().confirmed()) {
+                    return commit.isPresent();
+                }
+            }
+        } catch (AbortedException | RefusedException | UnknownException e) {
+            // The transaction has committed nevertheless.
+        }
+        return false;
     }
 
     private Queue<Name> spares(String database, Duration within) {
@@ -120,6 +190,7 @@ public final class Blocks {
         long now = System.nanoTime();
         return new Name(database, within, Branch.fromJson(answer), now,
                 now + answer.path("keep_ms").asLong() * 1_000_000,
-                answer.has("overlap_ms") ? Duration.ofMillis(answer.get("overlap_ms").asLong()) : null);
+                answer.has("overlap_ms") ? Duration.ofMillis(answer.get("overlap_ms").asLong()) : null,
+                answer.path("impaired").asBoolean());
     }
 }

@@ -59,11 +59,17 @@ final class PlainHttp {
         try {
             if (isNew) {
                 connection.connect(new InetSocketAddress(base.getHost(), base.getPort() < 0 ? 80 : base.getPort()),
-                        start + connectTimeout.toNanos());
+                        start + Math.min(connectTimeout.toNanos(), patience.toNanos()));
             }
             return connection.exchange(request(method, path, headers, body), start + patience.toNanos());
         } finally {
             release(connection);
+        }
+    }
+
+    void closeIdle() {
+        for (Idle each; (each = idle.pollFirst()) != null;) {
+            each.connection.close();
         }
     }
 

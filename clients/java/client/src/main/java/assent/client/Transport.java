@@ -1,5 +1,6 @@
 package assent.client;
 
+import assent.client.Gateways.Health;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -17,6 +18,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -40,6 +42,7 @@ final class Transport {
 
     /** A gateway closes the connection on a larger body before its refusal can be read. */
     private static final int MAX_BODY_BYTES = 64 << 20;
+    private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(2);
     private static final Set<String> FAILURES = Set.of("aborted", "refused", "unknown", "mixed");
     private static final Pattern TLS_MISMATCH =
             Pattern.compile("(?i)unrecognized (ssl|record)|fatal alert: (handshake|protocol|.*certificate|unknown_ca)");
@@ -47,13 +50,14 @@ final class Transport {
     record Response(int status, String body, String retryAfter) {
     }
 
-    final HttpClient http;
+    final Gateways gateways;
     final Entrance entrance = new Entrance();
     final Duration timeout;
     final List<String> urls;
     private final Map<String, PlainHttp> plain = new HashMap<>();
     private final String token;
-    private volatile String url;
+    private final SSLContext tls;
+    private final Map<String, HttpClient> clients = new ConcurrentHashMap<>();
 
     Transport(List<String> urls, String token, Duration timeout, SSLContext tls) {
         if (urls.isEmpty() || timeout.toMillis() <= 0) {
@@ -63,12 +67,10 @@ final class Transport {
             throw new IllegalArgumentException("the token must be one line of printable ASCII");
         }
         this.urls = urls.stream().map(Transport::checked).distinct().toList();
-        this.url = this.urls.get(0);
+        this.gateways = new Gateways(this.urls, base -> BACKGROUND.submit(() -> probe(base)));
         this.token = token;
         this.timeout = timeout;
-        HttpClient.Builder builder = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1)
-                .connectTimeout(timeout.dividedBy(3));
-        this.http = (tls == null ? builder : builder.sslContext(tls)).build();
+        this.tls = tls;
         this.urls.stream().filter(PlainHttp::canReach)
                 .forEach(base -> plain.put(base, new PlainHttp(base, timeout.dividedBy(3))));
     }
@@ -127,12 +129,33 @@ final class Transport {
         return false;
     }
 
+    /** Returns the gateway for a first attempt. */
     String url() {
-        return url;
+        return gateways.choose(base -> false);
     }
 
-    void passOver(String failed) {
-        url = urls.get((urls.indexOf(failed) + 1) % urls.size());
+    HttpClient http(String base) {
+        return clients.computeIfAbsent(base, key -> {
+            HttpClient.Builder builder = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1)
+                    .connectTimeout(timeout.dividedBy(3));
+            return (tls == null ? builder : builder.sslContext(tls)).build();
+        });
+    }
+
+    /** The idle connections to a gateway that has not responded would probably not respond either. */
+    void avoid(String base, Throwable cause) {
+        gateways.note(base, Health.SILENT);
+        if (plain.containsKey(base)) {
+            plain.get(base).closeIdle();
+        } else if (cause instanceof TimeoutException) {
+            clients.remove(base); // An HttpClient cannot close them, and a new one costs a thread.
+        }
+    }
+
+    private Response probe(String base) throws ExecutionException, IOException, InterruptedException, TimeoutException {
+        Response response = exchange(base, "GET", "/readyz", authorization(), new byte[0], PROBE_TIMEOUT);
+        gateways.note(base, isTemporary(response.status()) ? Health.FAILING : Health.WORKING);
+        return response;
     }
 
     HttpRequest.Builder request(String base, String path) {
@@ -151,32 +174,35 @@ final class Transport {
 
     /** Returns the response, which may also say that a key or an outcome was not found. */
     JsonNode call(String method, String path, byte[] body, String id) {
-        return call(method, path, body, id, true, Map.of());
+        return call(method, path, body, id, new Attempts(timeout), Map.of());
     }
 
-    /** A call that does not persist tries each gateway only once. */
-    JsonNode call(String method, String path, byte[] body, String id, boolean persists, Map<String, String> more) {
+    JsonNode call(String method, String path, byte[] body, String id, Attempts attempts, Map<String, String> more) {
         if (body.length > MAX_BODY_BYTES) {
             throw new RefusedException(failure("TOO_LARGE", "the transaction is too large; split it"), id);
         }
         boolean decides = method.equals("PUT") || method.equals("DELETE");
         boolean mayHaveDecided = false;
-        Attempts attempts = new Attempts(timeout);
         long firstNanos = System.nanoTime();
         int untried = urls.size();
         JsonNode failure;
+        String base = url();
         do {
-            String base = url;
+            long millis = Math.max(1, Math.min(Math.min(attempts.millisLeft(), timeout.toMillis() / 3), 299_000));
             Map<String, String> headers = authorization();
             headers.putAll(more);
+            headers.put("Assent-Timeout", millis + "ms");
             if (mayHaveDecided && method.equals("PUT")) {
                 headers.put("Idempotency-Age", Long.toString((System.nanoTime() - firstNanos) / 1_000_000 + 1));
             }
             try {
-                Response response = exchange(base, method, path, headers, body, attempts.millisLeft());
-                attempts.hold(base, response.retryAfter());
+                Response response = exchange(base, method, path, headers, body, attempts.patience(millis));
+                gateways.note(base, Health.WORKING);
                 int status = response.status();
                 ObjectNode answer = parse(status, response.body(), id != null);
+                if (!attempts.isUrgent() || status == 429 || answer.has("retry_after")) {
+                    attempts.hold(base, response.retryAfter());
+                }
                 String reason = answer.path("reason").asText();
                 if (!answer.has("reason") || !decides && id != null && reason.equals("NOT_FOUND")) {
                     return answer;
@@ -190,7 +216,7 @@ final class Transport {
                 } else if (reason.equals("FORGOTTEN")) {
                     break;
                 } else if (isTurnedAway(answer) && !mayHaveDecided) {
-                    if (persists && attempts.awaitQueue(this, answer)) {
+                    if (attempts.persists() && attempts.awaitQueue(this, answer)) {
                         continue;
                     }
                     break;
@@ -199,30 +225,29 @@ final class Transport {
                     throw mayHaveDecided && !reason.equals("ID_REUSED") ? new UnknownException(failure, id)
                             : new RefusedException(failure, id);
                 }
+                gateways.note(base, Health.FAILING);
                 mayHaveDecided = decides;
-            } catch (ExecutionException | IOException e) {
+            } catch (ExecutionException | IOException | TimeoutException e) {
                 Throwable cause = e instanceof ExecutionException ? e.getCause() : e;
+                avoid(base, cause);
                 if (isTlsFailure(cause)) {
                     failure = failure("TLS", base + ": " + cause.getMessage());
                     if (attempts.tlsFailedEverywhere(this, base)) {
                         throw mayHaveDecided ? new UnknownException(failure, id) : new RefusedException(failure, id);
                     }
-                    passOver(base);
                     continue;
                 }
-                failure = failure("CONNECTION", base + ": " + cause);
+                failure = failure("CONNECTION", base + ": " + (e instanceof TimeoutException ? "no response in time" : cause));
                 mayHaveDecided |= decides
                         && !(cause instanceof ConnectException || cause instanceof HttpConnectTimeoutException);
-            } catch (TimeoutException e) {
-                failure = failure("CONNECTION", base + ": no response in time");
-                mayHaveDecided = decides;
             } catch (InterruptedException e) {
                 throw interrupted(id);
             }
-            passOver(base);
-        } while ((persists || --untried > 0) && attempts.pauseFor(this));
-        throw isTurnedAway(failure) && !mayHaveDecided ? new RefusedException(failure, id)
-                : new UnknownException(failure, id);
+        } while ((attempts.persists() || --untried > 0) && (base = attempts.pauseFor(this)) != null);
+        // A block whose commit request has reached no gateway can still roll back.
+        boolean isRefused = isTurnedAway(failure)
+                || attempts.isForBlock() && !failure.path("reason").asText().equals("FORGOTTEN");
+        throw isRefused && !mayHaveDecided ? new RefusedException(failure, id) : new UnknownException(failure, id);
     }
 
     /** Restores the thread's interrupt, and returns the error that reports it. */
@@ -236,12 +261,8 @@ final class Transport {
     }
 
     private Response exchange(String base, String method, String path, Map<String, String> headers, byte[] body,
-            long millisLeft) throws ExecutionException, IOException, InterruptedException, TimeoutException {
-        long millis = Math.max(1, Math.min(Math.min(millisLeft, timeout.toMillis() / 3), 299_000));
-        // The extra second lets the gateway report its own timeout, which names the cause.
-        Duration patience = Duration.ofMillis(millis + 1000);
+            Duration patience) throws ExecutionException, IOException, InterruptedException, TimeoutException {
         headers.put("Content-Type", "application/json");
-        headers.put("Assent-Timeout", millis + "ms");
         if (plain.containsKey(base)) {
             return plain.get(base).send(method, path, headers, body, patience);
         }
@@ -249,7 +270,7 @@ final class Transport {
                 .build();
         // The future of sendAsync() completes in the common pool, which the application may have filled.
         Future<HttpResponse<String>> future =
-                BACKGROUND.submit(() -> http.send(request, HttpResponse.BodyHandlers.ofString()));
+                BACKGROUND.submit(() -> http(base).send(request, HttpResponse.BodyHandlers.ofString()));
         try {
             HttpResponse<String> response = future.get(patience.toMillis(), TimeUnit.MILLISECONDS);
             return new Response(response.statusCode(), response.body(),

@@ -55,9 +55,10 @@ public final class Watch implements AutoCloseable {
             throw new IllegalStateException("the watch is closed");
         }
         Attempts attempts = null;
+        String next = null;
         while (true) {
             if (lines == null) {
-                lines = new Lines();
+                lines = new Lines(next == null ? transport.url() : next);
             }
             String base = lines.base;
             try {
@@ -73,14 +74,20 @@ public final class Watch implements AutoCloseable {
                 throw new UnknownException(Transport.failure("INTERRUPTED", "the thread was interrupted"), null);
             } catch (IOException e) {
                 String retryAfter = lines.retryAfter;
+                boolean hasResponded = Transport.isTemporary(lines.status);
                 disconnect();
                 attempts = attempts == null ? new Attempts(transport.timeout) : attempts;
                 if (Transport.isTlsFailure(e) && attempts.tlsFailedEverywhere(transport, base)) {
                     throw new RefusedException(Transport.failure("TLS", base + ": " + e.getMessage()), null);
                 }
-                transport.passOver(base);
+                if (hasResponded) {
+                    transport.gateways.note(base, Gateways.Health.FAILING);
+                } else {
+                    transport.avoid(base, e);
+                }
                 attempts.hold(base, retryAfter);
-                if (!attempts.pauseFor(transport)) {
+                next = attempts.pauseFor(transport);
+                if (next == null) {
                     throw new UnknownException(Transport.failure("CONNECTION", base + ": " + e.getMessage()), null);
                 }
             }
@@ -89,16 +96,17 @@ public final class Watch implements AutoCloseable {
 
     /** One connection. It requests a line only after the previous one was taken, which bounds its memory. */
     private final class Lines implements Flow.Subscriber<String> {
-        final String base = transport.url();
+        final String base;
         final CompletableFuture<Flow.Subscription> subscription = new CompletableFuture<>();
         final CompletableFuture<?> response;
         private final BlockingQueue<Object> queue = new LinkedBlockingQueue<>();
         private volatile int status;
         private volatile String retryAfter = "";
 
-        Lines() {
+        Lines(String base) {
+            this.base = base;
             String path = "/v1/watch?" + range.query() + (position == 0 ? "" : "&since=" + position);
-            response = transport.http.sendAsync(transport.request(base, path).build(), head -> {
+            response = transport.http(base).sendAsync(transport.request(base, path).build(), head -> {
                 retryAfter = head.headers().firstValue("Retry-After").orElse("");
                 status = head.statusCode();
                 return HttpResponse.BodySubscribers.fromLineSubscriber(this);

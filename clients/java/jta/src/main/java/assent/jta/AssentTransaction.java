@@ -64,6 +64,7 @@ final class AssentTransaction implements Transaction {
     private volatile Throwable rollbackCause;
     private volatile Isolation isolation;
     private volatile boolean readOnly;
+    private volatile boolean unconfirmed;
     private volatile String chosenId;
     private volatile String finalId;
     private UUID key;
@@ -95,6 +96,10 @@ final class AssentTransaction implements Transaction {
     boolean isCompleted() {
         int now = status;
         return now == STATUS_COMMITTED || now == STATUS_ROLLEDBACK || now == STATUS_UNKNOWN;
+    }
+
+    boolean isConfirmed() {
+        return status == STATUS_COMMITTED && !unconfirmed;
     }
 
     Operations operations() {
@@ -339,7 +344,8 @@ final class AssentTransaction implements Transaction {
             for (DirectConnection connection : separateConnections) {
                 connection.requireFinished();
             }
-            if (chosenId != null && status == STATUS_ACTIVE && manager.client.outcome(chosenId).isPresent()) {
+            if (chosenId != null && status == STATUS_ACTIVE
+                    && manager.client.blocks().outcome(chosenId, manager.branchTimeout).isPresent()) {
                 throw new RollbackException("an earlier transaction has committed under the id " + chosenId);
             }
             if (advance(STATUS_ACTIVE, STATUS_PREPARING)) {
@@ -362,6 +368,7 @@ final class AssentTransaction implements Transaction {
             finalId = chosenId == null ? resources.newId() : chosenId;
             hasOperations = !operations.isEmpty();
             manager.client.blocks().admit(finalId, operations);
+            databases.preflight(operations);
             resources.prepare(operations);
             // If an overlapped prepare failed, it would use up a chosen id as aborted.
             databases.prepareWriters(chosenId == null);
@@ -387,7 +394,7 @@ final class AssentTransaction implements Transaction {
             throws RollbackException, HeuristicMixedException, HeuristicRollbackException, SystemException {
         MixedException mixed = null;
         try {
-            databases.submit(finalId, operations, chosenId == null);
+            unconfirmed = !databases.submit(finalId, operations, chosenId == null);
         } catch (SQLException e) {
             reportRollback(resources.rollback() && !databases.outlastRollback(), e);
         } catch (AbortedException | RefusedException e) {
@@ -417,8 +424,8 @@ final class AssentTransaction implements Transaction {
 
     private void reportAbort(AssentException abort) throws RollbackException, HeuristicMixedException {
         boolean leavesToRecovery = abort.isRepeated() && abort instanceof RefusedException;
+        Throwable cause = databases.afterAbort(abort); // This comes first, because it does not need the cluster.
         boolean complete = leavesToRecovery || resources.rollbackIfAborted();
-        Throwable cause = databases.afterAbort(abort);
         reportRollback(complete && !databases.outlastRollback(), cause);
     }
 

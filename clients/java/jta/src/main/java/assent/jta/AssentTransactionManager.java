@@ -23,6 +23,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import javax.sql.DataSource;
 
@@ -137,6 +138,14 @@ public final class AssentTransactionManager
     /** Returns the operations on keys and the events that commit together with the current transaction. */
     public Operations operations() {
         return required().operations();
+    }
+
+    /**
+     * Returns a test for the current transaction, which you can call after it has ended. The test is true if the
+     * transaction has committed, and all its databases and services have confirmed that the commit is visible.
+     */
+    public BooleanSupplier confirmation() {
+        return required()::isConfirmed;
     }
 
     /** Sets the idempotency key of the current transaction. If the key already has an outcome, commit rolls back. */

@@ -31,8 +31,9 @@ final class BranchNames {
 
     /** A name, and the value of nanoTime that corresponds to the time in it. */
     record TimedName(String name, long nanos) {
-        String prefix() {
-            return name.substring(0, name.length() - ID_DIGITS);
+        /** A name is assent-CLUSTER-NODE-ID. The node may differ, because a new owner accepts its predecessor's names. */
+        String clusterPrefix() {
+            return name.substring(0, name.lastIndexOf('-', name.length() - ID_DIGITS - 2) + 1);
         }
 
         long millisAt(long laterNanos) {
@@ -79,7 +80,7 @@ final class BranchNames {
             long waitMillis = firstFetch == null ? FIRST_WAIT_MILLIS : LATER_WAIT_MILLIS;
             lastFetchMillis = System.currentTimeMillis();
             firstFetch = CompletableFuture.runAsync(() -> DatabaseBranch.quietly(() -> {
-                Branch answer = manager.client.tryNewBranch(database, manager.branchTimeout);
+                Branch answer = manager.client.blocks().tryName(database, manager.branchTimeout);
                 latest = new TimedName(answer.name(), System.nanoTime());
             }), manager.background);
             firstWait = firstFetch.copy().completeOnTimeout(null, waitMillis, TimeUnit.MILLISECONDS);
@@ -95,7 +96,7 @@ final class BranchNames {
         }
         TimedName fresh = latest;
         long aheadMillis = derived.millisAt(fresh.nanos) - fresh.millisAt(fresh.nanos);
-        if (!answer.name().startsWith(derived.prefix()) || aheadMillis > AHEAD_MILLIS_MAX
+        if (!answer.name().startsWith(derived.clusterPrefix()) || aheadMillis > AHEAD_MILLIS_MAX
                 || -aheadMillis > BEHIND_MILLIS_MAX) {
             throw new SQLException(refusal.formatted("the cluster or its clock has changed"));
         }

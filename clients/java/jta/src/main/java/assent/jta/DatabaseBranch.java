@@ -80,12 +80,15 @@ final class DatabaseBranch {
         return session.named.name();
     }
 
-    /** Asks the gateway for the statements of the prepare, unless the branch began with them, and completes them. */
-    void beforePrepare() throws SQLException {
+    /** Asks the gateway for the statements of the prepare, unless the branch began with them. */
+    void obtainName() throws SQLException {
         if (session.named == null) {
             supplied = source.names.next();
             run(() -> session.setName(supplied.branch()));
         }
+    }
+
+    void beforePrepare() throws SQLException {
         run(() -> {
             closeStatements();
             session.beforePrepare();

@@ -2,6 +2,7 @@ package assent.jta;
 
 import static jakarta.transaction.Status.STATUS_PREPARING;
 
+import assent.client.AbortedException;
 import assent.client.AssentException;
 import assent.client.Blocks;
 import assent.client.Operations;
@@ -9,6 +10,7 @@ import java.lang.System.Logger.Level;
 import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 
@@ -39,6 +41,15 @@ final class DatabaseBranches {
                 readers.add(branch);
             }
         }
+    }
+
+    /** Names the writers, and fails if the gateway says that they or the operations cannot commit. */
+    void preflight(Operations operations) throws SQLException {
+        for (DatabaseBranch branch : writers) {
+            branch.obtainName();
+        }
+        transaction.manager.client.blocks().preflight(operations,
+                all.stream().map(branch -> branch.supplied).filter(Objects::nonNull).toList());
     }
 
     /**
@@ -75,13 +86,14 @@ final class DatabaseBranches {
      * Sends the commit request, and releases the writers' connections. Nobody can see that a transaction with only
      * branches and a generated id shares its txid.
      *
+     * @return whether all databases and services have confirmed the commit
      * @throws SQLException if a database has rejected its prepare, in which case the writers have been rolled back
      */
-    void submit(String id, Operations operations, boolean generatedId) throws SQLException {
+    boolean submit(String id, Operations operations, boolean generatedId) throws SQLException {
         AssentTransactionManager manager = transaction.manager;
         boolean hasOperations = !operations.isEmpty();
         if (!hasOperations && writers.isEmpty()) {
-            return;
+            return true;
         }
         writers.forEach(branch -> operations.branch(branch.name()));
         if (!hasOperations && generatedId && !operations.hasChosenCombining() && manager.combines
@@ -94,14 +106,14 @@ final class DatabaseBranches {
         writers.forEach(DatabaseBranch::handOver);
         List<Blocks.Name> names = writers.stream().map(branch -> branch.supplied).toList();
         if (writers.stream().anyMatch(DatabaseBranch::isOverlapped)) {
-            awaitOverlapped(id, manager.client.blocks().commitInBackground(id, operations, names), hasOperations);
-        } else {
-            manager.client.blocks().commit(id, operations, names);
+            return awaitOverlapped(id, manager.client.blocks().commitInBackground(id, operations, names), hasOperations);
         }
+        return manager.client.blocks().commit(id, operations, names);
     }
 
     /** A rejected prepare settles the outcome at once, whereas the participant would wait a second for its branch. */
-    private void awaitOverlapped(String id, CompletableFuture<Void> answer, boolean hasOperations) throws SQLException {
+    private boolean awaitOverlapped(String id, CompletableFuture<Boolean> answer, boolean hasOperations)
+            throws SQLException {
         try {
             Blocks.await(id, CompletableFuture.anyOf(answer, rejection));
         } catch (RuntimeException e) {
@@ -111,7 +123,7 @@ final class DatabaseBranches {
         }
         SQLException error = rejection.getNow(null);
         if (error == null) {
-            return;
+            return answer.join();
         }
         writers.forEach(branch -> branch.afterAbort(true));
         if (hasOperations) { // A retry would meet their locks.
@@ -128,7 +140,7 @@ final class DatabaseBranches {
     Throwable afterAbort(AssentException abort) {
         Throwable cause = abort;
         for (DatabaseBranch branch : writers) {
-            Throwable error = branch.afterAbort(!abort.isRepeated());
+            Throwable error = branch.afterAbort(abort instanceof AbortedException || !abort.isRepeated());
             if (error != null && cause == abort) {
                 error.addSuppressed(abort);
                 cause = error;
