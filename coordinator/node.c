@@ -463,6 +463,8 @@ static void say_troubles(const struct coordinator_node *n, uint64_t now_us, stru
         const struct node_trouble trouble = coordinator_trouble(n->core, node->id, now_us);
         if (coordinator_hears_no_room(n->core, node->id))
             writer_format(text, "full_disk.%u 1\n", (unsigned)node->id);
+        if (coordinator_hears_handover(n->core, node->id, now_us))
+            writer_format(text, "handover.%u 1\n", (unsigned)node->id);
         if (trouble.kind != TROUBLE_NONE && !is_quarantined(n, node->id) &&
             (trouble.kind != TROUBLE_UNHEARD || node->role == ROLE_COORDINATOR))
             writer_format(text, "%s.%u %u\n", names[trouble.kind], (unsigned)node->id,

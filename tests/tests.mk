@@ -46,6 +46,7 @@ $(BUILD)/tests/unit/tools/test_command_parse: $(addprefix $(BUILD)/tools/cli/,da
 $(BUILD)/tests/unit/tools/test_command_shell: $(addprefix $(BUILD)/tools/cli/,data/ops.o data/words.o shell/line.o)
 $(BUILD)/tests/unit/tools/test_command_zipf: $(BUILD)/tools/cli/bulk/zipf.o
 $(BUILD)/tests/unit/lib/test_verdict: $(BUILD)/planted/lib/cluster/verdict.o
+$(BUILD)/tests/unit/lib/test_relay: $(addprefix $(BUILD)/planted/,lib/wire/relay.o clients/c/request/bypass.o)
 $(BUILD)/tests/unit/participant/test_pool_policy: $(BUILD)/planted/participant/database/policy.o
 # cmocka 2 deprecates assertions whose replacements cmocka 1 does not have.
 $(BUILD)/tests/%.o: ALL_CFLAGS += $(call pkg-cflags,cmocka) -Wno-deprecated-declarations

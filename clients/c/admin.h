@@ -86,6 +86,13 @@ uint64_t admin_cluster_ms(const assent *db);
 /* Returns whether a thread is inside a blocking call of this handle. */
 bool admin_has_callers(assent *db);
 
+/* Calls visit() for each operation of a transaction that is being built. It gives the index of the
+ * operation's prefix, or -1 and the participant of its database or service. */
+void admin_txn_each_target(const assent_txn *t,
+                           void (*visit)(int placement, node_id participant, bool writes,
+                                         void *arg),
+                           void *arg);
+
 enum admin_link { ADMIN_LINK_DOWN, ADMIN_LINK_SILENT, ADMIN_LINK_HEARD };
 
 /* Returns the state of the connection to a node. Call it on the loop of assent_open_uv(). */
@@ -299,6 +306,7 @@ struct nodes_question {
     enum msg_type type;
     struct blob *body;
     node_id only;           /* 0: to all */
+    bool links;             /* A STATUS asks for the links instead of the map and the figures. */
     struct overload report; /* A STATUS tells the nodes of this refusal by a gateway. */
 };
 

@@ -49,6 +49,20 @@ struct participants admin_txn_databases(const assent_txn *t)
     return databases;
 }
 
+void admin_txn_each_target(const assent_txn *t,
+                           void (*visit)(int placement, node_id participant, bool writes,
+                                         void *arg),
+                           void *arg)
+{
+    for (const struct txn_op *op = t->op; op != NULL && op < t->op + t->n; op++) {
+        if (op->placement != NULL)
+            visit((int)(op->placement - t->view->cluster->placement), 0, op_is_write(op->op.kind),
+                  arg);
+        else if (op->database != 0)
+            visit(-1, op->database, true, arg);
+    }
+}
+
 const struct cluster *admin_txn_cluster(const assent_txn *t)
 {
     return t->view->cluster;

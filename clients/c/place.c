@@ -77,9 +77,6 @@ assent_status place_read(const struct view *v, const struct op *op, const char *
     if (placement->merge)
         p = masters_in_order(v, p, &masters);
     config->merge = placement->merge;
-    config->of_primary = p->majority.active && config->level == READ_STRONG && where == NULL &&
-                         !config->watch.on &&
-                         (op->kind == OP_READ_KEY || op->kind == OP_READ_RANGE);
     config->replicas = 0;
     config->not_full = 0;
     config->only_followers = where != NULL && (config->level == READ_STRONG || config->watch.on);

@@ -144,6 +144,8 @@ uint64_t coordinator_silent_us(const struct coordinator *c, node_id participant,
 bool coordinator_hears_no_room(const struct coordinator *c, node_id participant);
 /* Whether the participant has reported a hung disk since it was last heard. */
 bool coordinator_hears_hung_disk(const struct coordinator *c, node_id participant);
+/* Returns whether the participant is stopping, and another one is fit to have its database. */
+bool coordinator_hears_handover(const struct coordinator *c, node_id participant, uint64_t now_us);
 /* The participants that have never asked for a lease, where all must before the map can change. */
 struct node_set coordinator_unleased(const struct coordinator *c);
 

@@ -485,6 +485,12 @@
     X(VERDICT_TRUSTS_PRESUMED_ABORT, "a restored cluster's presumed abort counts") \
     X(VERDICT_TRUSTS_SURVIVORS, "a commit has no keys if no surviving participant has them")
 
+/* These apply to requests that pass through a coordinator. test_relay must find them. */
+#define RELAY_MUTANT_MAP(X) \
+    X(RELAY_TRUSTS_NAME, "a coordinator passes on the name that a client claims") \
+    X(RELAY_SURVIVES_RESTART, "an answer goes to the client that now has the connection's number") \
+    X(RELAY_KEEPS_COORDINATOR, "a client insists on a coordinator that brings no answer")
+
 /* These are in the client's combiner. */
 #define GROUP_MUTANT_MAP(X) \
     X(GROUP_SHARES_KEY, "two members of a group have the same key") \
@@ -518,7 +524,7 @@ enum mutant {
 #define MUTANT_ENUM(name, what) MUTANT_##name,
     MUTANT_MAP(MUTANT_ENUM) MUTANTS,
     DATABASE_SEED_MUTANT_MAP(MUTANT_ENUM) TXID_MUTANT_MAP(MUTANT_ENUM)
-        OVERLOAD_MUTANT_MAP(MUTANT_ENUM) POOL_MUTANT_MAP(MUTANT_ENUM)
+        OVERLOAD_MUTANT_MAP(MUTANT_ENUM) POOL_MUTANT_MAP(MUTANT_ENUM) RELAY_MUTANT_MAP(MUTANT_ENUM)
 #undef MUTANT_ENUM
 };
 

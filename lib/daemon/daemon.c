@@ -49,6 +49,7 @@
 #include "lib/network/admission.h"
 #include "lib/network/transport.h"
 #include "lib/wire/random.h"
+#include "lib/wire/relay.h"
 
 #define BEAT_MS          200u
 #define BEATS_PER_SECOND 5u
@@ -173,6 +174,19 @@ static void count_result(struct daemon *d, const struct msg *m)
     figures_result(&d->figures, m, floor_us, now_us());
 }
 
+/* Only a relayed request makes a node receive an answer that is meant for a client. The address
+ * then has the coordinator and the route. */
+static assent_status send_or_relay(struct daemon *d, struct addr to, const struct msg *m)
+{
+    if (to.node == 0 || (m->type != MSG_READ_RESULT && m->type != MSG_STATUS_RESULT))
+        return transport_send(d->transport, to, m);
+    struct msg *relay = relay_wrap(m, 0, to.conn);
+    const assent_status status =
+        relay == NULL ? ASSENT_TOO_LARGE : transport_send(d->transport, to, relay);
+    msg_unref(relay);
+    return status;
+}
+
 static void send_message(void *arg, struct addr to, struct msg *m)
 {
     struct daemon *d = arg;
@@ -184,7 +198,7 @@ static void send_message(void *arg, struct addr to, struct msg *m)
     struct msg *older = NULL;
     if (m->type == MSG_MAP_CHOSEN && to.node == 0)
         older = d->role->map_for_client(d->role->arg, m, transport_understood(d->transport, to));
-    assent_status status = transport_send(d->transport, to, older != NULL ? older : m);
+    assent_status status = send_or_relay(d, to, older != NULL ? older : m);
     msg_unref(older);
     if (status == ASSENT_OVERLOADED || status == ASSENT_TOO_LARGE)
         LOG(LOGGER_WARN, "daemon.not_sent", assent_status_text(status),
@@ -349,8 +363,19 @@ static void say_figures(const struct daemon *d, const struct transport_stats *ne
         text->len--;
 }
 
-static void answer_status(struct daemon *d, const struct peer *peer, const struct msg *ask)
+static void say_links(const struct daemon *d, struct writer *text)
 {
+    for (int i = 0; i < d->cluster->nodes; i++) {
+        const node_id id = d->cluster->node[i].id;
+        if (id != d->self->id &&
+            (transport_peer(d->transport, id) == NULL || transport_is_silent(d->transport, id)))
+            writer_format(text, "disconnected.%u 1\n", (unsigned)id);
+    }
+}
+
+static void answer_status(struct daemon *d, const struct event *e)
+{
+    const struct msg *ask = e->msg;
     struct msg *m = msg_new(MSG_STATUS_RESULT, NULL);
     struct writer text = {0};
     struct store_stats stats;
@@ -379,15 +404,42 @@ static void answer_status(struct daemon *d, const struct peer *peer, const struc
     driver_status(&d->driver, now_us(), &text);
     const struct overload reported = overload_reported(ask->status.request);
     if (reported.at != BOTTLENECK_NONE)
-        refusals_count(&d->gateways, reported, &peer->name, now_us());
+        refusals_count(&d->gateways, reported, e->client, now_us());
     refusals_status(&d->gateways, "gateway_bottleneck", now_us(), &text);
+    if ((ask->status.request & LINKS_WANTED) != 0 && d->role->role == ROLE_COORDINATOR)
+        say_links(d, &text);
     if ((ask->status.request & FIGURES_WANTED) != 0)
         say_figures(d, &net, &text);
     m->status_result.request = ask->status.request;
     m->status_result.text = blob_new(writer_view(&text));
     writer_free(&text);
-    transport_send(d->transport, (struct addr){peer->node, peer->conn}, m);
+    send_or_relay(d, e->from, m);
     msg_unref(m);
+}
+
+static void forward_relay(struct daemon *d, const struct event *e)
+{
+    struct addr to;
+    struct msg *m = relay_forward(e->msg, e->from, e->client, d->start.incarnation, &to);
+    if (m == NULL)
+        return;
+    const struct peer *target = transport_peer(d->transport, to.node);
+    if (to.node == 0 || (target != NULL && target->role == ROLE_PARTICIPANT &&
+                         !transport_is_silent(d->transport, to.node)))
+        send_message(d, to, m);
+    msg_unref(m);
+}
+
+/* The request takes the same path as a direct one, and so passes the same check of rights. */
+static void serve_relay(struct daemon *d, node_id coordinator, const struct msg *relay)
+{
+    struct event e = {.kind = EVENT_MESSAGE,
+                      .from = {coordinator, relay->relay.route},
+                      .client = &relay->relay.client,
+                      .msg = relay_unwrap(relay, ROLE_PARTICIPANT)};
+    if (e.msg != NULL && driver_step(&d->driver, &e) && e.msg->type == MSG_STATUS)
+        answer_status(d, &e);
+    msg_unref(e.msg);
 }
 
 static void on_message(void *arg, const struct peer *peer, struct msg *m)
@@ -404,7 +456,14 @@ static void on_message(void *arg, const struct peer *peer, struct msg *m)
     if (m->type == MSG_FEED || m->type == MSG_FEED_OLD)
         figures_feed(&d->figures, m->watch.since, test_clock_wall_ms(), now_us());
     if (m->type == MSG_STATUS)
-        answer_status(d, peer, m);
+        answer_status(d, &e);
+    if (m->type != MSG_RELAY ||
+        (peer->role == ROLE_COORDINATOR) == (d->role->role == ROLE_COORDINATOR))
+        return; /* Exactly one end of each hop is a coordinator. */
+    if (peer->role == ROLE_COORDINATOR)
+        serve_relay(d, peer->node, m);
+    else
+        forward_relay(d, &e);
 }
 
 static void on_unreachable(void *arg, node_id node, enum connect_cause cause, const char *why)

@@ -9,6 +9,7 @@
 #include "lib/daemon/crashpoint.h"
 #include "lib/daemon/recorder/recorder.h"
 #include "lib/daemon/rights.h"
+#include "lib/protocol/figures.h"
 #include "lib/protocol/health.h"
 #include "lib/protocol/inquest.h"
 
@@ -128,13 +129,21 @@ static bool authorize(struct driver *d, const struct event *e)
     return false;
 }
 
+/* The host answers STATUS, but a coordinator's core usually sends its map first. */
+static bool is_for_host(const struct driver *d, const struct msg *m)
+{
+    if (m->type == MSG_STATUS)
+        return d->role->role != ROLE_COORDINATOR || (m->status.request & LINKS_WANTED) != 0;
+    return m->type == MSG_RELAY;
+}
+
 bool driver_step(struct driver *d, struct event *e)
 {
     const bool message = e->kind == EVENT_MESSAGE;
     if (message && e->client != NULL && !authorize(d, e))
         return false;
-    if (message && e->msg->type == MSG_STATUS && d->role->role != ROLE_COORDINATOR)
-        return true; /* The host answers it. A coordinator's core first sends its map. */
+    if (message && is_for_host(d, e->msg))
+        return true;
     if (message && (e->msg->type == MSG_CONTEXT || e->msg->type == MSG_ACTIVITY))
         recorder_message(d->recorder, e);
     else if (d->continuity == NULL || continuity_admits(d->continuity, e))

@@ -61,6 +61,8 @@ static const struct rule rules[ANSWER(DISCLOSURES)][ACTIONS] = {
     [MSG_OUTCOME][PLAIN]                       = {CONNECT, NULL},
     [MSG_NAME_ASK][PLAIN]                      = {CONNECT, NULL},
     [MSG_STATUS][PLAIN]                        = {CONNECT, NULL},
+    /* The participant applies the rule of the enclosed request. */
+    [MSG_RELAY][PLAIN]                         = {CONNECT, NULL},
     [MSG_READ][PLAIN]                          = {OPERATIONS, NULL},
     [MSG_WATCH][PLAIN]                         = {OPERATIONS, NULL},
     [MSG_FEED][PLAIN]                          = {OPERATIONS, NULL},

@@ -66,6 +66,7 @@ size_t msg_size(enum msg_type type)
         PART(BASE, base);
         PART(HEALTH, health);
         PART(DETOUR, detour);
+        PART(RELAY, relay);
         EMPTY(VOTE_ASK, RECEIPT);
         PART(KEEP, keep);
         PART(STANDING, members);
@@ -125,6 +126,9 @@ static void replicas_free(struct msg *m)
         break;
     case MSG_DETOUR:
         blob_unref(m->detour.participants);
+        break;
+    case MSG_RELAY:
+        blob_unref(m->relay.body);
         break;
     case MSG_LEASE_ASK:
         blob_unref(m->lease_ask.copies);
@@ -328,6 +332,8 @@ uint32_t msg_needs(enum msg_type type)
         return UNDERSTANDS_NAMES;
     if (type == MSG_CANDIDATE || type == MSG_NAME_BOUND)
         return UNDERSTANDS_STANDBYS;
+    if (type == MSG_RELAY)
+        return UNDERSTANDS_RELAYS;
     if (msg_is_of_roll(type))
         return UNDERSTANDS_ROLLS;
     if (type == MSG_MAP_DELTA)
@@ -414,6 +420,7 @@ bool msg_has_head(enum msg_type type)
     case MSG_ROLL_LEASES:
     case MSG_HEALTH:
     case MSG_DETOUR:
+    case MSG_RELAY:
     case MSG_FILL_ASK:
     case MSG_FOLLOW_ASK:
     case MSG_FILL:

@@ -89,7 +89,9 @@
     X(ACTIVITY,    71, ROLE_CLIENT,                    ROLE_COORDINATOR | ROLE_PARTICIPANT)        \
     X(NAME_ASK,    72, ROLE_CLIENT | ROLE_PARTICIPANT, ROLE_COORDINATOR)                           \
     X(CANDIDATE,   73, ROLE_COORDINATOR | ROLE_PARTICIPANT, ROLE_COORDINATOR | ROLE_PARTICIPANT)   \
-    X(NAME_BOUND,  74, ROLE_COORDINATOR | ROLE_PARTICIPANT, ROLE_COORDINATOR | ROLE_PARTICIPANT)
+    X(NAME_BOUND,  74, ROLE_COORDINATOR | ROLE_PARTICIPANT, ROLE_COORDINATOR | ROLE_PARTICIPANT)   \
+    X(RELAY,       75, ROLE_COORDINATOR | ROLE_PARTICIPANT | ROLE_CLIENT,                          \
+                       ROLE_COORDINATOR | ROLE_PARTICIPANT | ROLE_CLIENT)
 /* clang-format on */
 
 enum msg_type {
@@ -514,6 +516,14 @@ struct msg_detour {
     struct blob *participants;
 };
 
+/* A READ or STATUS, or the answer to one, on its way through a coordinator (lib/wire/relay.h). */
+struct msg_relay {
+    node_id participant;       /* It is set between the client and the coordinator. */
+    uint64_t route;            /* It is set between the coordinator and the participant. */
+    struct client_name client; /* It is set from the coordinator to the participant. */
+    struct blob *body;         /* The body of the enclosed message's frame. */
+};
+
 struct msg_ping {
     uint64_t token;   /* returned by PONG */
     uint64_t wall_ms; /* the sender's wall clock */
@@ -568,6 +578,7 @@ struct msg {
         struct msg_doubts doubts;
         struct msg_health health;
         struct msg_detour detour;
+        struct msg_relay relay;
         struct msg_keep keep;
         struct msg_members members;
         struct msg_ping ping; /* PONG and NAME_BOUND too */

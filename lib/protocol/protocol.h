@@ -42,13 +42,14 @@ const char *role_name(enum role role);
 #define UNDERSTANDS_CAUSES      (1u << 19) /* typed causes in VOTE, RESULT and the greeting */
 #define UNDERSTANDS_OVERLOAD    (1u << 20) /* the bottleneck in such a cause */
 #define UNDERSTANDS_DRAINS      (1u << 21) /* the setting `drained` */
+#define UNDERSTANDS_RELAYS      (1u << 22) /* RELAY */
 #define UNDERSTANDS_ALL                                                                            \
     (UNDERSTANDS_CALL_RIGHTS | UNDERSTANDS_MAPS | UNDERSTANDS_FEED | UNDERSTANDS_FOLLOWERS |       \
      UNDERSTANDS_MERGE | UNDERSTANDS_FEED_OLD | UNDERSTANDS_DOUBTS | UNDERSTANDS_ROLLS |           \
      UNDERSTANDS_DELTAS | UNDERSTANDS_NEW_MASTERS | UNDERSTANDS_FOLLOW_ASK | UNDERSTANDS_HEALTH |  \
      UNDERSTANDS_MAJORITY | UNDERSTANDS_MARKS | UNDERSTANDS_GROUPS | UNDERSTANDS_TARGETS |         \
      UNDERSTANDS_ACTIVITY | UNDERSTANDS_NAMES | UNDERSTANDS_STANDBYS | UNDERSTANDS_CAUSES |        \
-     UNDERSTANDS_OVERLOAD | UNDERSTANDS_DRAINS)
+     UNDERSTANDS_OVERLOAD | UNDERSTANDS_DRAINS | UNDERSTANDS_RELAYS)
 /* Beside these: its cluster file came with a map. Coordinators may be others than in the file of
  * the start, which another node or a client still has: the map's number says who decides. */
 #define FILE_CAME_WITH_MAP (1u << 31)

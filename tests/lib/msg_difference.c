@@ -212,6 +212,11 @@ static const char *health_difference(const struct msg *a, const struct msg *b)
         SAME(detour.valid_ms);
         SAME_BLOB(detour.participants);
         break;
+    case MSG_RELAY:
+        SAME(relay.participant);
+        SAME(relay.route);
+        SAME_BLOB(relay.body);
+        return strcmp(a->relay.client.text, b->relay.client.text) == 0 ? NULL : "relay.client";
     case MSG_VOTE_ASK:
         break;
     default:

@@ -352,6 +352,12 @@ static void fill_maps(struct prng *p, struct msg *m)
                                         blob_or_null(p),
                                         blob_or_null(p)};
         break;
+    case MSG_RELAY:
+        m->relay = (struct msg_relay){(node_id)prng_below(p, NODES_MAX + 1),
+                                      number(p),
+                                      {"app"},
+                                      blob_new(bytes_of_text("body"))};
+        break;
     case MSG_DETOUR:
         m->detour = (struct msg_detour){(node_id)prng_below(p, NODES_MAX + 1), number32(p),
                                         blob_or_null(p)};

@@ -28,7 +28,6 @@ static void on_check(uv_timer_t *timer)
 {
     secrets_poll(timer->data);
     health_log_revocation(timer->data);
-    liveness_renew(((struct gateway *)timer->data)->liveness);
 }
 
 static void on_map(struct node_answers answers, void *arg)
@@ -57,6 +56,7 @@ static void start_parts(struct gateway *g)
 /* Every request has been answered. Calls of libassent that are still under way end after this. */
 static void stop_parts(struct gateway *g)
 {
+    liveness_stop(g->liveness);
     monitor_free(g->monitor);
     sweeper_stop(g->sweeper);
     verifier_stop(g->verifier);

@@ -10,6 +10,7 @@
 #include "tools/gateway/monitor/monitor.h"
 #include "tools/gateway/ids/once.h"
 #include "tools/gateway/api/points.h"
+#include "tools/gateway/api/preflight.h"
 #include "tools/gateway/monitor/page.h"
 #include "tools/gateway/api/watchers.h"
 
@@ -41,6 +42,7 @@ static const struct route routes[] = {
      keys_get, 0, SCOPE_READ},
     {"GET", "/v1/watch", "key prefix start end since", watchers_add, ROUTE_UNTIL_STOP, SCOPE_READ},
     {"POST", "/v1/branches/{database}", "count timeout within", branches_name, 0, SCOPE_WRITE},
+    {"POST", "/v1/preflight", "timeout", preflight_post, ROUTE_BODY, SCOPE_WRITE},
     {"POST", "/v1/points", "databases limit timeout", points_begin, 0, SCOPE_WRITE},
     {"DELETE", "/v1/points/{point}", "timeout", points_end, 0, SCOPE_WRITE},
     {"GET", "/v1/losses", "key timeout", losses_get, 0, SCOPE_READ},

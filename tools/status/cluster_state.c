@@ -113,6 +113,16 @@ static void node_free(struct node_state *node)
     }
 }
 
+void node_state_clear(struct node_state *node)
+{
+    node_free(node);
+    *node = (struct node_state){.id = node->id,
+                                .role = node->role,
+                                .name = node->name,
+                                .datacenter = node->datacenter,
+                                .why = "not asked"};
+}
+
 json_t *node_answer_json(const assent_node *answer)
 {
     json_t *json = json_object();

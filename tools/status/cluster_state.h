@@ -97,6 +97,8 @@ bool cluster_state_is_available(const struct cluster_state *state, int placement
 
 /* Adds the lines of a status text. It skips unknown and malformed lines, and repeated fields. */
 void node_state_parse(struct node_state *node, const char *text);
+/* Forgets everything that the node has reported. */
+void node_state_clear(struct node_state *node);
 /* Returns every line of the answer, known or not, as a member of a new JSON object. */
 json_t *node_answer_json(const assent_node *answer);
 

@@ -120,9 +120,11 @@
     X(copying, ROW_BY_PREFIX, 2)                                                                   \
     X(database_notice, ROW_BY_NAME, 0)                                                             \
     X(database_warning, ROW_BY_NAME, 0)                                                            \
+    X(disconnected, ROW_BY_NODE, 1)                                                                \
     X(ended, ROW_BY_NAME, 1)                                                                       \
     X(full_disk, ROW_BY_NODE, 1)                                                                   \
     X(gateway_bottleneck, ROW_BY_NAME, 3)                                                          \
+    X(handover, ROW_BY_NODE, 1)                                                                    \
     X(incomplete, ROW_BY_PREFIX, 1)                                                                \
     X(interrupted, ROW_BY_NODE, 1)                                                                 \
     X(keeps, ROW_BY_NAME, 1)                                                                       \

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "clients/c/place.h"
 #include "clients/c/request/explain.h"
@@ -19,6 +20,7 @@
 #include "lib/protocol/clocks.h"
 #include "lib/network/transport.h"
 #include "lib/wire/random.h"
+#include "lib/wire/relay.h"
 
 #define CLOSE_DRAIN_MS 200u
 #define REFRESH_US     200000u
@@ -216,6 +218,17 @@ static void engine_ask_map(struct engine *e, uint64_t now_us)
     ask_map_of(e, to);
 }
 
+/* Takes the request, which may be NULL. `through` is a result of bypass_step(). */
+static void engine_relay(struct engine *e, uint64_t through, node_id to, struct msg *request)
+{
+    struct msg *relay = request == NULL ? NULL : relay_wrap(request, to, 0);
+    for (int n = 0; relay != NULL && n < e->roster.coordinators; n++)
+        if ((through >> n & 1) != 0)
+            transport_send(e->transport, addr_node(e->roster.coordinator[n]), relay);
+    msg_unref(relay);
+    msg_unref(request);
+}
+
 static void read_call_step(struct engine *e, struct read_call *c, struct call_event ev)
 {
     struct read_effects out;
@@ -226,10 +239,15 @@ static void read_call_step(struct engine *e, struct read_call *c, struct call_ev
         if (out.map)
             engine_ask_map(e, ev.now_us);
     } while (!engine_sent(e, out.to, out.msg, &ev));
-    if (c->read.state == READ_DONE)
+    if (c->read.state == READ_DONE) {
         call_finish(e, &c->call, c->read.status);
-    else
-        timer_set(&e->timers, &c->call.timer, read_deadline(&c->read));
+        return;
+    }
+    const node_id awaited = read_awaited(&c->read);
+    const uint64_t through = bypass_step(&c->call.bypass, &e->roster, awaited, ev.now_us);
+    if (through != 0)
+        engine_relay(e, through, awaited, read_copy(&c->read, &ev));
+    timer_set(&e->timers, &c->call.timer, MIN(read_deadline(&c->read), c->call.bypass.due_us));
 }
 
 static void order_call_step(struct engine *e, struct order_call *c, struct call_event ev)
@@ -244,16 +262,28 @@ static void order_call_step(struct engine *e, struct order_call *c, struct call_
         timer_set(&e->timers, &c->call.timer, order_deadline(&c->order));
 }
 
+static void nodes_call_wait(struct engine *e, struct nodes_call *c, uint64_t now_us)
+{
+    const uint64_t through = bypass_step(&c->call.bypass, &e->roster, c->nodes.only, now_us);
+    if (through != 0)
+        engine_relay(e, through, c->nodes.only, nodes_message(&c->nodes));
+    timer_set(&e->timers, &c->call.timer, MIN(c->deadline_us, c->call.bypass.due_us));
+}
+
 static void nodes_call_step(struct engine *e, struct nodes_call *c, struct call_event ev)
 {
     const struct explain x = explain_of(e);
     const bool closing = ev.kind == CALL_EVENT_CLOSE;
     struct call_effects out;
-    do
-        nodes_step(&c->nodes, &ev, &x, &out);
-    while (!engine_sent(e, out.to, out.msg, &ev));
+    if (ev.kind != CALL_EVENT_TICK || ev.now_us >= c->deadline_us) {
+        do
+            nodes_step(&c->nodes, &ev, &x, &out);
+        while (!engine_sent(e, out.to, out.msg, &ev));
+    }
     if (c->nodes.left == 0)
         call_finish(e, &c->call, closing ? ASSENT_CLOSED : ASSENT_OK);
+    else
+        nodes_call_wait(e, c, ev.now_us);
 }
 
 static void nodes_call_begin(struct engine *e, struct nodes_call *c, struct call_event ev)
@@ -268,6 +298,8 @@ static void nodes_call_begin(struct engine *e, struct nodes_call *c, struct call
         else
             engine_dial(e, ev.node);
     }
+    if (!c->call.done)
+        nodes_call_wait(e, c, ev.now_us);
 }
 
 static void call_step(struct engine *e, struct call *call, const struct call_event *ev)
@@ -353,6 +385,19 @@ static void engine_check_keys(struct engine *e, uint64_t now_us)
     keypair_wipe(&keys);
 }
 
+static void engine_settle(struct engine *e);
+
+/* Lets the calls find another way. They do so from the timer, because messages that are sent from
+ * a prepare handle may not leave in this turn of the loop. */
+static void engine_wake_calls(struct engine *e, uint64_t now_us)
+{
+    struct call *call;
+    TAILQ_FOREACH (call, &e->active, link)
+        if (call->kind == CALL_PURSUIT || call->kind == CALL_READ || call->kind == CALL_NODES)
+            timer_set(&e->timers, &call->timer, now_us);
+    engine_settle(e);
+}
+
 /* Takes over the round trips and clocks that the transport measures, now and then; at once as long
  * as too few clocks are known. */
 static void engine_round(uv_prepare_t *round)
@@ -360,6 +405,7 @@ static void engine_round(uv_prepare_t *round)
     struct engine *e = round->data;
     int64_t behind_ms[COORDINATORS_MAX], behind;
     int known = 0;
+    bool changed = false;
     const struct cluster *cluster = cluster_of(e);
     uint64_t now_us = engine_now_us(e);
     if (now_us < e->refresh_us)
@@ -368,13 +414,17 @@ static void engine_round(uv_prepare_t *round)
     for (int i = 0; i < cluster->nodes; i++) {
         const struct cluster_node *node = &cluster->node[i];
         const struct peer *peer = transport_peer(e->transport, node->id);
-        e->roster.node[node->id].silent = transport_is_silent(e->transport, node->id);
+        const bool silent = transport_is_silent(e->transport, node->id);
+        changed |= silent != e->roster.node[node->id].silent;
+        e->roster.node[node->id].silent = silent;
         if (peer == NULL || peer->rtt_us == 0)
             continue;
         e->roster.node[node->id].rtt_us = peer->rtt_us;
         if (node->role == ROLE_COORDINATOR)
             behind_ms[known++] = transport_clock_ahead_ms(e->transport, peer);
     }
+    if (changed && !TAILQ_EMPTY(&e->active))
+        engine_wake_calls(e, now_us);
     if (!clocks_quorum(behind_ms, known, cluster->coordinators, &behind))
         return;
     e->refresh_us = now_us + REFRESH_US;
@@ -455,6 +505,8 @@ static void engine_up(void *arg, const struct peer *peer)
     node->failing = false;
     node->incarnation = peer->incarnation;
     node->takes_groups = (peer->understands & UNDERSTANDS_GROUPS) != 0;
+    node->relays = (peer->understands & UNDERSTANDS_RELAYS) != 0;
+    node->via = 0;
     free(e->why[peer->node]);
     e->why[peer->node] = NULL;
     engine_tell_all(e, CALL_EVENT_UP, peer->node);
@@ -462,7 +514,8 @@ static void engine_up(void *arg, const struct peer *peer)
 
 static void engine_lost(struct engine *e, node_id node, enum connect_cause cause, const char *why)
 {
-    e->roster.node[node].up = e->roster.node[node].takes_groups = false;
+    e->roster.node[node].up = e->roster.node[node].takes_groups = e->roster.node[node].relays =
+        false;
     e->roster.node[node].failing = true;
     e->roster.node[node].cause = cause;
     free(e->why[node]);
@@ -554,7 +607,7 @@ static struct call *call_answered(struct engine *e, const struct msg *m)
         id = m->watch_result.request;
         break;
     case MSG_STATUS_RESULT:
-        id = m->status_result.request & ~(FIGURES_WANTED | OVERLOAD_REPORT_BITS);
+        id = m->status_result.request & ~(FIGURES_WANTED | LINKS_WANTED | OVERLOAD_REPORT_BITS);
         kind = CALL_NODES;
         break;
     case MSG_DOUBTS:
@@ -570,6 +623,20 @@ static struct call *call_answered(struct engine *e, const struct msg *m)
     }
     HASH_FIND(hh, e->requests, &id, sizeof id, request);
     return request != NULL && request->call->kind == kind ? request->call : NULL;
+}
+
+static void engine_hear_relay(struct engine *e, node_id coordinator, const struct msg *relay)
+{
+    struct call_event ev = event_of(e, CALL_EVENT_RESULT, relay->relay.participant);
+    struct msg *m = relay_unwrap(relay, ROLE_CLIENT);
+    struct call *call = m == NULL ? NULL : call_answered(e, m);
+    if (call != NULL) {
+        e->roster.node[ev.node].via = coordinator;
+        call->bypass = (struct bypass){0};
+        ev.result = m;
+        call_step(e, call, &ev);
+    }
+    msg_unref(m);
 }
 
 static void engine_message(void *arg, const struct peer *peer, struct msg *m)
@@ -590,6 +657,8 @@ static void engine_message(void *arg, const struct peer *peer, struct msg *m)
         }
     } else if (m->type == MSG_DETOUR) {
         roster_hear_detour(&e->roster, peer->node, &m->detour, ev.now_us);
+    } else if (m->type == MSG_RELAY && peer->role == ROLE_COORDINATOR) {
+        engine_hear_relay(e, peer->node, m);
     } else if (m->type == MSG_MAP_CHOSEN) {
         engine_hear_map(e, m);
     } else {
@@ -658,6 +727,7 @@ static void call_start(struct engine *e, struct call *call, enum call_kind kind)
     call->status = ASSENT_OK;
     call->why[0] = '\0';
     call->timer = (struct timer){.owner = call};
+    call->bypass = (struct bypass){0};
     TAILQ_INSERT_TAIL(&e->active, call, link);
 }
 
@@ -747,13 +817,13 @@ void engine_start_question(struct engine *e, struct nodes_call *c,
     if (question != NULL)
         c->nodes.request |= overload_report(question->report);
     if (question != NULL && question->type == MSG_STATUS && question->only != 0)
-        nodes_ask_one(&c->nodes, question->only);
+        nodes_ask_one(&c->nodes, question);
     else if (question != NULL && question->type == MSG_STATUS)
         nodes_ask_map(&c->nodes);
     else if (question != NULL)
         nodes_ask(&c->nodes, question);
     call_start(e, &c->call, CALL_NODES);
-    timer_set(&e->timers, &c->call.timer, deadline_us);
+    c->deadline_us = deadline_us;
     call_begin(e, &c->call);
 }
 

@@ -11,6 +11,7 @@
 
 #include <assent/assent.h>
 
+#include "clients/c/request/bypass.h"
 #include "clients/c/request/clock.h"
 #include "clients/c/error.h"
 #include "clients/c/request/nodes.h"
@@ -27,6 +28,7 @@ struct call {
     enum call_kind kind;
     TAILQ_ENTRY(call) link;
     struct timer timer;
+    struct bypass bypass;
     bool done;
     void (*finished)(struct call *call);
     void *arg;
@@ -72,6 +74,7 @@ struct order_call {
 struct nodes_call {
     struct call call;
     struct nodes nodes;
+    uint64_t deadline_us;
     struct call_request request;
 };
 

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "clients/c/request/bypass.h"
+
 /* assent_node is a released struct and cannot grow. What else is known about the nodes lies in the
  * same allocation: the n nodes are followed by n of these, and then by the texts. */
 struct node_extra {
@@ -43,7 +45,8 @@ static void keep_figures(struct nodes *s, size_t i, struct bytes text)
 void nodes_init(struct nodes *s, const struct cluster *cluster, uint64_t request)
 {
     size_t n = (size_t)cluster->nodes;
-    *s = (struct nodes){.request = request, .cluster = cluster, .n = n, .left = n};
+    *s = (struct nodes){
+        .request = request, .cluster = cluster, .n = n, .left = n, .parts = FIGURES_WANTED};
     s->size = s->used = n * (sizeof *s->node + sizeof(struct node_extra));
     s->node = xcalloc(1, s->size);
     s->settled = xcalloc(n, sizeof *s->settled);
@@ -67,10 +70,12 @@ void nodes_ask(struct nodes *s, const struct nodes_question *question)
     }
 }
 
-void nodes_ask_one(struct nodes *s, node_id node)
+void nodes_ask_one(struct nodes *s, const struct nodes_question *question)
 {
+    s->only = question->only;
+    s->parts = question->links ? LINKS_WANTED : FIGURES_WANTED;
     for (size_t i = 0; i < s->n; i++) {
-        s->settled[i] = s->cluster->node[i].id != node;
+        s->settled[i] = s->cluster->node[i].id != s->only;
         s->left -= s->settled[i];
     }
 }
@@ -155,11 +160,11 @@ static void take_doubts(struct nodes *s, size_t i, const struct call_event *e)
                  (const char *)m->detail->data);
 }
 
-static struct msg *question_of(const struct nodes *s)
+struct msg *nodes_message(const struct nodes *s)
 {
     struct msg *m = msg_new(s->answer == NULL ? MSG_STATUS : s->question.type, NULL);
     if (s->answer == NULL)
-        m->status.request = s->request | FIGURES_WANTED;
+        m->status.request = s->request | s->parts;
     else
         m->doubt_ask = (struct msg_doubt_ask){s->request, blob_ref(s->question.body)};
     return m;
@@ -192,10 +197,11 @@ void nodes_step(struct nodes *s, const struct call_event *e, const struct explai
     switch (e->kind) {
     case CALL_EVENT_UP:
         out->to = e->node;
-        out->msg = question_of(s);
+        out->msg = nodes_message(s);
         break;
     case CALL_EVENT_DOWN:
-        settle(s, i, e->roster, explain_node(x, e->node));
+        if (s->only == 0 || !bypass_is_possible(e->roster, e->node))
+            settle(s, i, e->roster, explain_node(x, e->node));
         break;
     case CALL_EVENT_UNSENT:
         settle(s, i, e->roster,

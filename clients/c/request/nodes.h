@@ -17,6 +17,8 @@ struct nodes {
     size_t n, left;
     size_t size, used; /* bytes at `node` */
     int wanted;        /* so many more answers end it; 0: it waits for all */
+    node_id only;      /* The one node whose status is asked for, or 0. */
+    uint64_t parts;    /* FIGURES_WANTED or LINKS_WANTED */
     struct nodes_question question;
     struct node_answer *answer; /* to that; owned like `node`. NULL: STATUS is asked */
 };
@@ -34,8 +36,10 @@ void nodes_ask(struct nodes *s, const struct nodes_question *question);
 /* After nodes_init(): only coordinators are asked, who tell their map with the answer, and only
  * until F+1 have. */
 void nodes_ask_map(struct nodes *s);
-/* Asks only this node for its status. */
-void nodes_ask_one(struct nodes *s, node_id node);
+/* Asks only question->only for its status. */
+void nodes_ask_one(struct nodes *s, const struct nodes_question *question);
+/* Returns the request as a new message. */
+struct msg *nodes_message(const struct nodes *s);
 /* Moves the nodes and their answers out of a question that has ended. */
 struct node_answers nodes_take_answers(struct nodes *s);
 void nodes_free_answers(struct nodes *s);

@@ -351,6 +351,16 @@ static void pursuit_unsent(struct pursuit *s, const struct call_event *e)
     }
 }
 
+/* The connection to a silent home would stay open for several more seconds. */
+static bool home_fell_silent(const struct pursuit *s, const struct roster *r)
+{
+    int number;
+    if (s->state != PURSUIT_SENT || !r->node[s->config.head.home.node].silent)
+        return false;
+    const node_id other = roster_coordinator(r, s->config.head.home.node, 0, &number);
+    return other != 0 && !r->node[other].silent;
+}
+
 static void pursuit_tick(struct pursuit *s, const struct call_event *e, struct call_effects *out)
 {
     if (e->now_us >= end_us(s)) {
@@ -362,7 +372,7 @@ static void pursuit_tick(struct pursuit *s, const struct call_event *e, struct c
             pursuit_finish(s, ASSENT_NOT_SENT);
         return;
     }
-    if (e->now_us < s->wake_us)
+    if (e->now_us < s->wake_us && !home_fell_silent(s, e->roster))
         return;
     switch (s->state) {
     case PURSUIT_START:

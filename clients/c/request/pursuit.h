@@ -56,7 +56,7 @@ enum call_event_kind {
     CALL_EVENT_RESULT, /* `result` from coordinator `node` */
     CALL_EVENT_UNSENT, /* the message of the last effects could not be queued for `node`:
                              `status` */
-    CALL_EVENT_TICK,   /* the time of pursuit_deadline() has come */
+    CALL_EVENT_TICK,   /* the time of pursuit_deadline() has come, or a node has fallen silent */
     CALL_EVENT_CLOSE,  /* the handle closes */
 };
 

@@ -9,6 +9,7 @@
 
 #include "lib/base/mutant.h"
 #include "lib/protocol/sm.h"
+#include "lib/wire/ops_codec.h"
 
 #define DIAL_PATIENCE_US   500000u
 #define ANSWER_PATIENCE_US 250000u
@@ -150,6 +151,28 @@ static struct msg *read_question(const struct read *r, const struct call_event *
     m->read.stale_ms = r->config.stale_ms;
     m->read.ops = blob_ref(r->config.ops);
     return m;
+}
+
+node_id read_awaited(const struct read *r)
+{
+    if (r->current < 0 || r->watch.on || r->config.once ||
+        (r->config.not_full >> r->current & 1) != 0)
+        return 0;
+    return r->config.replica[r->current];
+}
+
+struct msg *read_copy(const struct read *r, const struct call_event *e)
+{
+    struct ops ops;
+    char why[128];
+    if (ops_decode(r->config.ops, &ops, why, sizeof why) != ASSENT_OK)
+        return NULL;
+    const enum op_kind kind = ops.op[0].kind;
+    ops_free(&ops);
+    if (kind != OP_FINISHED && (op_is_for_database(kind) || kind == OP_READ_LEFT))
+        return NULL;
+    const uint32_t rtt_us = e->roster->node[read_awaited(r)].rtt_us;
+    return read_question(r, e, time_for_node(e->now_us, r->config.deadline_us, rtt_us));
 }
 
 static struct msg *watch_question(const struct read *r, const struct call_event *e, node_id node,
@@ -385,7 +408,6 @@ void read_place_anew(struct read *r, const struct read_config *place)
     r->config.replicas = place->replicas;
     r->config.not_full = place->not_full;
     r->config.only_followers = place->only_followers;
-    r->config.of_primary = place->of_primary;
     r->config.of_owner = place->of_owner;
     memcpy(r->config.replica, place->replica, sizeof r->config.replica);
     r->current = asked == 0 ? -1 : replica_index(r, asked);
@@ -426,27 +448,13 @@ static void read_unsent(struct read *r, const struct call_event *e, struct read_
         read_advance(r, e, out);
 }
 
-static bool should_detour(const struct read *r, const struct call_event *e)
-{
-    if (!r->config.of_primary || r->config.detour_us == 0 || e->now_us < r->config.detour_us ||
-        e->now_us + 2 * READ_DETOUR_REST_US > r->config.deadline_us)
-        return false;
-    for (int i = 0; i < r->config.replicas; i++) {
-        const struct roster_node *node = &e->roster->node[r->config.replica[i]];
-        if ((r->config.not_full >> i & 1) == 0)
-            return node->silent || node->failing;
-    }
-    return false;
-}
-
 static void read_tick(struct read *r, const struct call_event *e, struct read_effects *out)
 {
     if (e->now_us >= r->ask_map_us) {
         out->map = true;
         r->ask_map_us = e->now_us + ANSWER_PATIENCE_US;
     }
-    r->wants_detour = should_detour(r, e);
-    if (r->wants_detour || e->now_us >= r->config.deadline_us)
+    if (e->now_us >= r->config.deadline_us)
         read_give_up(r);
     else if (e->now_us >= r->wake_us)
         read_advance(r, e, out);

@@ -29,9 +29,6 @@ struct read_watch {
     const struct assent_list *begun; /* the keys that the cursor counts; borrowed */
 };
 
-/* After a failed detour, a read tries the replicas themselves for at least this long. */
-#define READ_DETOUR_REST_US UINT64_C(300000)
-
 enum read_state { READ_WAITING, READ_ASKED, READ_DONE };
 
 struct read_config {
@@ -44,11 +41,8 @@ struct read_config {
     bool only_followers; /* it is strong, and all in `where` only follow: waiting does not help */
     bool once;  /* A search for history: each is asked once, and without an answer there is none. */
     bool merge; /* the keys have several masters: how old they are is unknown */
-    bool historic;   /* It reads keys as of a given time, which a former replica may serve. */
-    bool of_owner;   /* It asks the owner of a database that has standbys. */
-    bool of_primary; /* It is a strong read of keys that only a primary can serve. */
-    /* If not 0, such a read ends with `wants_detour` when the primary is away after this time. */
-    uint64_t detour_us;
+    bool historic; /* It reads keys as of a given time, which a former replica may serve. */
+    bool of_owner; /* It asks the owner of a database that has standbys. */
     const struct view *placed_by;
     char where[NAME_BYTES_MAX + 1]; /* as in place_read(); "": anywhere */
     struct blob *ops;               /* borrowed until the read is done */
@@ -83,7 +77,6 @@ struct read {
 
     /* DONE */
     assent_status status;
-    bool wants_detour;
     hlc_ts ts;         /* as in READ_RESULT, WATCH_RESULT */
     uint32_t stale_us; /* as in READ_RESULT */
     node_id answered;
@@ -99,6 +92,12 @@ void read_step(struct read *r, const struct call_event *e, struct read_effects *
 void read_place_anew(struct read *r, const struct read_config *place);
 /* By the newest map nobody can answer it as a whole: it ends. */
 void read_split(struct read *r);
+/* Returns the replica whose answer the read awaits, if a coordinator may relay the request to it.
+ * Otherwise it returns 0. */
+node_id read_awaited(const struct read *r);
+/* Returns a new READ for that replica, or NULL if the operation changes the participant's state,
+ * so that copies of it must not overtake each other. */
+struct msg *read_copy(const struct read *r, const struct call_event *e);
 /* When the next TICK is due; UINT64_MAX when done. */
 uint64_t read_deadline(const struct read *r);
 void read_free(struct read *r);

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 
 #include "clients/c/place.h"
-#include "clients/c/span/detour.h"
 #include "clients/c/span/history.h"
 #include "clients/c/span/merge.h"
 #include "clients/c/span/scan.h"
@@ -13,8 +12,7 @@ struct span {
     assent *db;
     struct read_call *call;
     struct read_config config;
-    bool catching_up;   /* A watch is reading the feed of a former replica. */
-    uint64_t detour_us; /* The next detour may begin then. */
+    bool catching_up; /* A watch is reading the feed of a former replica. */
     void (*finished)(struct call *call);
     void *arg;
 };
@@ -25,7 +23,6 @@ static void attempt(struct span *s)
 {
     s->call->call.finished = on_attempt;
     s->call->call.arg = s;
-    s->config.detour_us = s->config.replicas > 0 ? s->detour_us : 0;
     if (s->config.replicas > 0)
         history_start(s->db, s->call, &s->config);
     else if (s->config.watch.on)
@@ -57,26 +54,11 @@ static void attempt_again(struct span *s)
     finish(s);
 }
 
-static void on_detour(struct call *call)
-{
-    struct span *s = call->arg;
-    s->detour_us = engine_time_us(s->db->engine) + READ_DETOUR_REST_US;
-    if (call->status == ASSENT_OK || engine_is_closing(s->db->engine))
-        finish(s);
-    else
-        attempt_again(s);
-}
-
 static void on_attempt(struct call *call)
 {
     struct span *s = call->arg;
     struct read_call *c = s->call;
     const bool was_catching_up = s->catching_up, open = !engine_is_closing(s->db->engine);
-    if (open && s->config.detour_us != 0 && c->read.wants_detour) {
-        call->finished = on_detour;
-        detour_start(s->db, c);
-        return;
-    }
     const bool replaced = call->status == ASSENT_WRONG_PLACEMENT &&
                           s->config.placed_by->cluster != handle_view(s->db)->cluster;
     const bool caught_up =
@@ -95,11 +77,7 @@ static void on_attempt(struct call *call)
 void span_start(assent *db, struct read_call *c, const struct read_config *config)
 {
     struct span *s = xmalloc(sizeof *s);
-    *s = (struct span){.db = db,
-                       .call = c,
-                       .config = *config,
-                       .detour_us = 1,
-                       .finished = c->call.finished,
-                       .arg = c->call.arg};
+    *s = (struct span){
+        .db = db, .call = c, .config = *config, .finished = c->call.finished, .arg = c->call.arg};
     attempt(s);
 }

@@ -86,6 +86,7 @@ static inline uint64_t u64_unpack(struct unpack *u, const char *field)
     X(RESCUE, doubt_ask)                                                                           \
     X(HEALTH, health)                                                                              \
     X(DETOUR, detour)                                                                              \
+    X(RELAY, relay)                                                                                \
     X(VOTE_ASK, head_only)                                                                         \
     X(KEEP, keep)                                                                                  \
     X(RECEIPT, head_only)                                                                          \

@@ -1,6 +1,8 @@
 /* The messages that keep transactions committing through partial failures. */
 #include "lib/wire/messages/bodies.h"
 
+#define RELAY_BYTES_MAX (OPS_BYTES_MAX + 1024u) /* READ is the largest message that is relayed. */
+
 void health_pack(struct pack *p, const struct msg *m)
 {
     const struct msg_health *c = &m->health;
@@ -45,6 +47,23 @@ void detour_unpack(struct unpack *u, struct msg *m)
     m->detour.home = node_unpack(u, "home");
     m->detour.valid_ms = u32_unpack(u, "valid_ms");
     m->detour.participants = unpack_blob_or_nil(u, NODE_LIST_BYTES_MAX, "participants");
+}
+
+void relay_pack(struct pack *p, const struct msg *m)
+{
+    message_pack(p, m, 4);
+    pack_uint(p, m->relay.participant);
+    pack_uint(p, m->relay.route);
+    client_pack(p, &m->relay.client);
+    pack_blob(p, m->relay.body, RELAY_BYTES_MAX);
+}
+
+void relay_unpack(struct unpack *u, struct msg *m)
+{
+    m->relay.participant = node_unpack(u, "participant");
+    m->relay.route = u64_unpack(u, "route");
+    client_unpack(u, &m->relay.client);
+    m->relay.body = unpack_blob(u, 1, RELAY_BYTES_MAX, "body");
 }
 
 void head_only_pack(struct pack *p, const struct msg *m)

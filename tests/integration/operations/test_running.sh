@@ -36,7 +36,7 @@ task prefix set m/ --participants dc1-p1,dc2-p1,dc3-p1 --writes majority
 since=$(stamp m/k old)
 until=$(stamp m/k new)
 far=(--dc far --timeout "${DEADLINE}s")
-is 'a strong read takes a detour to the primary' "$("$ASSENT" get "${far[@]}" m/k 2>&1)" new
+is 'a strong read reaches the primary through a coordinator' "$("$ASSENT" get "${far[@]}" m/k 2>&1)" new
 fails 'also for a missing key' 1 'm/none' "$ASSENT" get "${far[@]}" m/none
 is 'and for a range' "$("$ASSENT" scan "${far[@]}" --level strong m/ 2>/dev/null)" "$("$ASSENT" scan m/)"
 task prefix set m/ --participants dc1-p2,dc2-p1,dc3-p1,dc1-p1,dc2-p2

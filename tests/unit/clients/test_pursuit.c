@@ -544,6 +544,20 @@ static void a_silent_home_is_not_waited_for_beyond_the_leaders_time(void **state
     assert_done(w, ASSENT_OK);
 }
 
+static void a_home_that_falls_silent_is_left_at_once_unless_all_are_silent(void **state)
+{
+    struct world *w = *state;
+    start_sent(w);
+    for (node_id i = 1; i <= 3; i++)
+        w->roster.node[i].silent = true;
+    step_kind(w, CALL_EVENT_TICK, 0);
+    assert_int_equal(w->pursuit.state, PURSUIT_SENT);
+    w->roster.node[3].silent = false;
+    step_kind(w, CALL_EVENT_TICK, 0);
+    assert_int_equal(w->out.to, 3);
+    assert_int_equal(w->out.msg->type, MSG_OUTCOME);
+}
+
 static void a_silent_coordinator_is_followed_by_another(void **state)
 {
     struct world *w = *state;
@@ -1127,6 +1141,7 @@ int main(void)
         IN_WORLD(pending_is_asked_again_after_a_back_off),
         IN_WORLD(questions_go_round_all_connected_coordinators),
         IN_WORLD(a_silent_home_is_not_waited_for_beyond_the_leaders_time),
+        IN_WORLD(a_home_that_falls_silent_is_left_at_once_unless_all_are_silent),
         IN_WORLD(a_silent_coordinator_is_followed_by_another),
         IN_WORLD(a_coordinator_lost_while_asked_is_followed_by_another),
         IN_WORLD(a_question_that_could_not_be_queued_is_asked_later),

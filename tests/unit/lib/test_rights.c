@@ -51,7 +51,7 @@ static const struct expectation {
     const struct cluster_node *at; /* NULL stands for every node. */
     const char *allowed, *detail;
 } expectations[] = {
-    {" COMMIT CONTEXT OUTCOME NAME_ASK STATUS MAP_ORDER/history ", NULL, EVERYONE, ""},
+    {" COMMIT CONTEXT OUTCOME NAME_ASK STATUS RELAY MAP_ORDER/history ", NULL, EVERYONE, ""},
     {" DOUBT_ASK DOUBT_ASK/0 DOUBT_ASK/1 DOUBT_ASK/2 DOUBT_ASK/3 DOUBT_ASK/4 DOUBT_ASK/5 "
      "DOUBT_ASK/6 ACTIVITY ACTIVITY/0 ACTIVITY/1 ACTIVITY/2 ",
      NULL, EVERYONE, ""},

@@ -60,6 +60,8 @@ static json_t *describe(const struct request *r, const char *database, const cha
     add_prepare_with_id(r, answer, database, name);
     json_object_set_new(answer, "keep_ms", json_integer(SLOTS_KEEP_MS));
     json_object_set_new(answer, "overlap_ms", json_integer(r->gateway->options.overlap_ms));
+    if (liveness_is_impaired(r->gateway->liveness))
+        json_object_set_new(answer, "impaired", json_true());
     return answer;
 }
 
@@ -113,7 +115,8 @@ void branches_name(struct request *r)
     uint32_t timeout_ms;
     const node_id participant = check(r, &timeout_ms);
     if (participant != 0)
-        liveness_require(r, participant, await_slot);
+        liveness_require(r, &(struct need){.participant = participant}, 1,
+                         timeout_ms != 0 ? timeout_ms : TXN_TIMEOUT_MS_DEFAULT, await_slot);
 }
 
 static json_t *name_after(const struct request *r, const char *used)

@@ -1,185 +1,279 @@
 #include "tools/gateway/api/liveness.h"
 
+#include <bsd/sys/queue.h>
+
 #include "clients/c/admin.h"
-#include "lib/protocol/sql/candidate.h"
+#include "lib/cluster/write.h"
 #include "lib/system/clock.h"
-#include "tools/gateway/api/slots.h"
-#include "tools/status/cluster_state.h"
+#include "tools/gateway/api/reports.h"
+#include "tools/status/availability.h"
 
-/* While the connection is alive, a good answer is renewed in the background after the first of
- * these times, and holds for the second. */
-#define RENEW_US 500000u
-#define VALID_US 5000000u
-/* A restart takes less than this. Until then, the refusal is a 503, which clients repeat. */
-#define RESTART_US 3000000u
-/* A participant that has failed gets less time, so that requests do not pile up. So does one that
- * a standby would replace after so long a silence. */
-#define ASK_MS       5000u
-#define ASK_AGAIN_MS 500u
-#define ASK_OWNER_MS (CANDIDATE_SILENT_US / 1000)
+/* A restart or a takeover takes less than this. Until an outage is so old, requests wait. */
+#define RESTART_US 4000000u
+/* Without a quorum they wait less, because another gateway may be on the side that has one. */
+#define QUORUM_US 1000000u
+/* A request waits so long for a new map or an owner's report, and then takes its chance. */
+#define PENDING_US 3000000u
+#define TICK_MS    250u
+#define URGENT_MS  50u
 
-struct probe {
-    struct liveness *all;
-    node_id node;
-    bool asking, works, failed;
-    uint64_t worked_us;
-    uint64_t failed_us;      /* The first of the current series of failures. */
-    struct refusal *refusal; /* It is set while the map is being asked for after a failure. */
-    struct writer waiting;   /* It has pointers to the requests that wait for the answer. */
+struct waiter {
+    TAILQ_ENTRY(waiter) link;
+    struct request *request;
+    void (*proceed)(struct request *r);
+    uint64_t began_us, deadline_us;
+    size_t n;
+    struct need need[];
+};
+
+/* The worst outage among the needs of a request. */
+struct obstacle {
+    enum outage outage;
+    uint64_t age_us;
+    int placement; /* It is -1 unless a prefix has the outage. */
+    node_id owner;
 };
 
 struct liveness {
     struct gateway *gateway;
-    void (*proceed)(struct request *r);
-    struct probe probe[NODES_MAX + 1];
+    struct reports *reports;
+    uv_timer_t timer;
+    TAILQ_HEAD(, waiter) waiting;
+    struct availability now;
+    uint64_t assessed_ms; /* By uv_now(). */
+    bool impaired;
+    /* These say when each present outage began, and are otherwise 0. */
+    uint64_t quorum_since_us, prefix_since_us[PLACEMENTS_MAX], owner_since_us[NODES_MAX + 1];
 };
 
-struct liveness *liveness_new(struct gateway *g)
+/* ---- the outages ---- */
+
+static void note(uint64_t *since_us, bool is_out, uint64_t now_us)
 {
-    struct liveness *all = xcalloc(1, sizeof *all);
-    all->gateway = g;
-    for (node_id node = 1; node <= NODES_MAX; node++)
-        all->probe[node] = (struct probe){.all = all, .node = node, .worked_us = clock_now_us()};
-    return all;
+    *since_us = !is_out ? 0 : *since_us != 0 ? *since_us : now_us;
 }
 
-void liveness_free(struct liveness *all)
+static void assess(struct liveness *all)
 {
-    free(all);
-}
-
-/* Returns the participant that has this one's database by now. */
-static node_id successor_of(const struct probe *p)
-{
-    assent *db = p->all->gateway->db;
-    const node_id successor = db == NULL ? 0 : view_successor(admin_view(db), p->node);
-    return successor == 0 ? p->node : successor;
-}
-
-static void answer_waiting(struct probe *p)
-{
-    struct writer waiting = p->waiting;
-    const node_id successor = successor_of(p);
-    struct refusal *no = p->refusal;
-    p->waiting = (struct writer){0};
-    p->refusal = NULL;
-    p->asking = false;
-    for (size_t at = 0; at < waiting.len; at += sizeof(struct request *)) {
-        struct request *r = *(struct request **)(waiting.data + at);
-        if (successor != p->node)
-            liveness_require(r, successor, p->all->proceed);
-        else if (p->works)
-            p->all->proceed(r);
-        else
-            request_refuse(r, no);
-    }
-    writer_free(&waiting);
-    free(no);
-}
-
-static void on_map(struct node_answers answers, void *arg)
-{
-    admin_answers_free(&answers);
-    answer_waiting(arg);
-}
-
-static void judge(struct probe *p, struct node_answers *answers)
-{
-    struct cluster_state *state =
-        cluster_state_read(admin_view(p->all->gateway->db), answers->node, answers->n);
-    const struct node_state *node = cluster_state_node(state, p->node);
-    const bool stands_by = node->has.database_owner && node->database_owner == 0;
+    const struct cluster_state *state = reports_state(all->reports);
     const uint64_t now_us = clock_now_us();
-    answers->node = NULL;
-    if (node->has.database_slots)
-        slots_report(p->all->gateway->slots, p->node, (uint32_t)node->database_slots,
-                     (uint32_t)node->database_slots_taken);
-    p->works =
-        node->answered && node->database_up != 0 && !stands_by && node->database_draining == 0;
-    p->failed_us = p->failed ? p->failed_us : now_us;
-    p->failed = !p->works;
-    p->worked_us = p->works ? now_us : p->worked_us;
-    /* After an idle period, nobody knows when it has failed, but a standby is worth waiting for. */
-    const bool has_standbys = map_candidate(state->view->map, p->node) != NULL;
-    const uint64_t since_us = has_standbys ? p->failed_us : p->worked_us;
-    if (p->failed)
-        refuse(p->refusal, stands_by || now_us - since_us < RESTART_US ? 503 : 424, "UNREACHABLE",
-               "the participant %s is not working, so no branch can be prepared in its database "
-               "(%s); try again later, and see 'assent status'",
-               node->id == 0 ? "for this name" : node->name,
-               stands_by                      ? "the owner is changing"
-               : node->database_draining != 0 ? SQL_DRAINED
-               : node->answered               ? "it cannot use the database"
-                                              : node->why);
-    cluster_state_free(state);
-}
-
-static void on_answer(struct node_answers answers, void *arg)
-{
-    struct probe *p = arg;
-    assent *db = p->all->gateway->db;
-    p->works = false;
-    p->refusal = xmalloc(sizeof *p->refusal);
-    if (db != NULL)
-        judge(p, &answers);
-    else
-        refuse_stopping(p->refusal);
-    admin_answers_free(&answers);
-    if (db != NULL && !p->works) /* Another participant may have taken its place. */
-        admin_map_uv(db, ASK_AGAIN_MS, on_map, p);
-    else
-        answer_waiting(p);
-}
-
-/* Returns whether the participant is known to work, and asks it if that is due. */
-static bool check(struct probe *p)
-{
-    assent *db = p->all->gateway->db;
-    const uint64_t age_us = clock_now_us() - p->worked_us;
-    const bool known =
-        p->works && age_us < VALID_US && admin_link_uv(db, p->node) == ADMIN_LINK_HEARD;
-    if (!p->asking && (!known || age_us >= RENEW_US)) {
-        p->asking = true;
-        const bool has_standbys = map_candidate(admin_view(db)->map, p->node) != NULL;
-        admin_ask_uv(db, &(struct nodes_question){.type = MSG_STATUS, .only = p->node},
-                     p->failed      ? ASK_AGAIN_MS
-                     : has_standbys ? ASK_OWNER_MS
-                                    : ASK_MS,
-                     on_answer, p);
+    all->now = availability_of(state);
+    all->assessed_ms = uv_now(all->gateway->loop);
+    all->impaired = !all->now.has_quorum;
+    note(&all->quorum_since_us, !all->now.has_quorum && reports_are_kept(all->reports), now_us);
+    for (int i = 0; i < state->view->map->placements; i++) {
+        const enum outage outage = availability_of_prefix(&all->now, i, true);
+        note(&all->prefix_since_us[i], outage == OUTAGE_PREFIX, now_us);
+        all->impaired |= outage != OUTAGE_NONE;
     }
-    return known;
+    EACH_NODE (node, state) {
+        const bool is_out = availability_is_owner(state->view, node->id) &&
+                            availability_of_owner(&all->now, node->id) > OUTAGE_NO_QUORUM;
+        note(&all->owner_since_us[node->id], is_out, now_us);
+        all->impaired |= is_out;
+    }
+}
+
+/* An assessment walks the whole cluster, so the requests of one millisecond share it. */
+static void keep_current(struct liveness *all)
+{
+    if (all->assessed_ms != uv_now(all->gateway->loop) ||
+        all->now.state->view != admin_view(all->gateway->db))
+        assess(all);
+}
+
+static uint64_t age_of(uint64_t since_us)
+{
+    return since_us == 0 ? 0 : clock_now_us() - since_us;
+}
+
+static struct obstacle obstacle_of_prefix(const struct liveness *all, int placement, bool writes)
+{
+    if (placement < 0)
+        return (struct obstacle){.placement = -1};
+    return (struct obstacle){availability_of_prefix(&all->now, placement, writes),
+                             age_of(all->prefix_since_us[placement]), placement, 0};
+}
+
+static struct obstacle obstacle_of(struct liveness *all, const struct need *need)
+{
+    const struct view *view = all->now.state->view;
+    if (need->prefix != NULL) {
+        const struct placement *p = cluster_place(view->cluster, need->prefix->prefix);
+        return obstacle_of_prefix(all, p == NULL ? -1 : (int)(p - view->cluster->placement),
+                                  need->writes);
+    }
+    const node_id owner = view_successor(view, need->participant);
+    if (owner == 0) /* The database was removed, which the handler reports. */
+        return (struct obstacle){.placement = -1};
+    reports_want(all->reports, owner);
+    enum outage outage = availability_of_owner(&all->now, owner);
+    if (outage == OUTAGE_PENDING && reports_is_new_owner(all->reports, owner))
+        outage = OUTAGE_NONE;
+    return (struct obstacle){outage, age_of(all->owner_since_us[owner]), -1, owner};
+}
+
+static int severity_of(const struct obstacle *o)
+{
+    if (o->outage <= OUTAGE_PENDING)
+        return (int)o->outage;
+    return o->age_us >= RESTART_US ? 4 : o->outage == OUTAGE_DRAINED ? 3 : 2;
+}
+
+/* Call assess() first. */
+static struct obstacle find_obstacle(struct liveness *all, const struct need *needs, size_t n)
+{
+    const char *receipts = all->gateway->options.receipts;
+    reports_want(all->reports, 0);
+    struct obstacle worst =
+        obstacle_of_prefix(all, availability_receipts(all->now.state->view, receipts), true);
+    for (size_t i = 0; i < n; i++) {
+        const struct obstacle next = obstacle_of(all, &needs[i]);
+        if (severity_of(&next) > severity_of(&worst))
+            worst = next;
+    }
+    if (!all->now.has_quorum)
+        return (struct obstacle){OUTAGE_NO_QUORUM, age_of(all->quorum_since_us), -1, 0};
+    return worst;
+}
+
+/* ---- the requests ---- */
+
+/* Clients repeat a request after 503, also at other gateways, and report 424 at once. */
+static void turn_away(const struct liveness *all, struct request *r, const struct obstacle *o)
+{
+    const struct view *view = all->now.state->view;
+    struct writer why = {0};
+    struct refusal no;
+    if (o->owner != 0)
+        writer_format(&why, "%s is unavailable: ", view_database_name(view, o->owner));
+    if (o->placement < 0 ||
+        o->placement == availability_receipts(view, all->gateway->options.receipts))
+        outage_explain(&why, o->outage, o->owner == 0 ? "" : view_node_name(view, o->owner));
+    else
+        writer_format(&why, "too few replicas of the prefix %s are reachable; start them",
+                      cluster_word_prefix(view->cluster->placement[o->placement].prefix).text);
+    refuse(&no, o->outage == OUTAGE_NO_QUORUM || o->age_us < RESTART_US ? 503 : 424, "UNREACHABLE",
+           "the transaction could not commit now, so try again later: %.*s", (int)why.len,
+           (const char *)why.data);
+    writer_free(&why);
+    request_refuse(r, &no);
+}
+
+/* Returns false if the request must continue to wait. */
+static bool answer(struct liveness *all, const struct waiter *w)
+{
+    const struct obstacle o = find_obstacle(all, w->need, w->n);
+    const uint64_t now_us = clock_now_us();
+    const bool must_end = now_us >= w->deadline_us || all->gateway->stopping;
+    if (o.outage == OUTAGE_NONE ||
+        (o.outage == OUTAGE_PENDING && (must_end || now_us - w->began_us >= PENDING_US))) {
+        w->proceed(w->request);
+        return true;
+    }
+    const uint64_t patience_us = o.outage == OUTAGE_NO_QUORUM ? QUORUM_US
+                                 : o.outage == OUTAGE_DRAINED ? 0
+                                                              : RESTART_US;
+    if (o.outage == OUTAGE_PENDING || (o.age_us < patience_us && !must_end))
+        return false;
+    turn_away(all, w->request, &o);
+    return true;
+}
+
+static void review(struct gateway *g)
+{
+    struct liveness *all = g->liveness;
+    struct waiter *w, *next;
+    assess(all);
+    TAILQ_FOREACH_SAFE (w, &all->waiting, link, next) {
+        if (!answer(all, w))
+            continue;
+        TAILQ_REMOVE(&all->waiting, w, link);
+        free(w);
+    }
+}
+
+static void on_tick(uv_timer_t *timer)
+{
+    struct liveness *all = timer->data;
+    review(all->gateway);
+    const bool urgent = !TAILQ_EMPTY(&all->waiting);
+    reports_ask(all->reports, urgent);
+    uv_timer_start(timer, on_tick, urgent ? URGENT_MS : TICK_MS, 0);
+}
+
+void liveness_require(struct request *r, const struct need *needs, size_t n, uint32_t timeout_ms,
+                      void (*proceed)(struct request *r))
+{
+    struct liveness *all = r->gateway->liveness;
+    struct waiter *w = xmalloc(sizeof *w + n * sizeof *needs);
+    w->request = r;
+    w->proceed = proceed;
+    w->began_us = clock_now_us();
+    w->deadline_us = w->began_us + timeout_ms * UINT64_C(1000);
+    w->n = n;
+    for (size_t i = 0; i < n; i++)
+        w->need[i] = needs[i];
+    keep_current(all);
+    if (answer(all, w)) {
+        free(w);
+        return;
+    }
+    if (TAILQ_EMPTY(&all->waiting))
+        uv_timer_start(&all->timer, on_tick, 0, 0);
+    TAILQ_INSERT_TAIL(&all->waiting, w, link);
+}
+
+bool liveness_is_known(struct liveness *all, node_id participant)
+{
+    keep_current(all);
+    return find_obstacle(all, &(struct need){.participant = participant}, 1).outage == OUTAGE_NONE;
+}
+
+bool liveness_is_impaired(struct liveness *all)
+{
+    return all->impaired;
 }
 
 void liveness_check_owners(struct liveness *all)
 {
     if (all->gateway->db == NULL)
         return;
-    const struct map *map = admin_view(all->gateway->db)->map;
-    EACH_CANDIDATE (each, map)
-        if (each->term != 0)
-            check(&all->probe[each->node]);
+    keep_current(all);
+    reports_ask(all->reports, true);
 }
 
-void liveness_renew(struct liveness *all)
+void liveness_describe(struct liveness *all, struct writer *out)
 {
-    for (node_id node = 1; all->gateway->db != NULL && node <= NODES_MAX; node++) {
-        struct probe *p = &all->probe[node];
-        if (p->works && clock_now_us() - p->worked_us >= VALID_US / 2)
-            check(p);
-    }
+    keep_current(all);
+    json_t *refused = availability_json(all->now.state, all->gateway->options.receipts);
+    for (size_t i = 0; i < json_array_size(refused); i++)
+        writer_format(out, "%s\n",
+                      json_string_value(json_object_get(json_array_get(refused, i), "text")));
+    json_decref(refused);
 }
 
-bool liveness_is_known(struct liveness *all, node_id participant)
+struct liveness *liveness_new(struct gateway *g)
 {
-    return check(&all->probe[participant]);
+    struct liveness *all = xcalloc(1, sizeof *all);
+    all->gateway = g;
+    all->reports = reports_new(g, review);
+    TAILQ_INIT(&all->waiting);
+    uv_timer_init(g->loop, &all->timer);
+    all->timer.data = all;
+    uv_timer_start(&all->timer, on_tick, 0, 0);
+    assess(all);
+    return all;
 }
 
-void liveness_require(struct request *r, node_id participant, void (*proceed)(struct request *r))
+void liveness_stop(struct liveness *all)
 {
-    struct probe *p = &r->gateway->liveness->probe[participant];
-    p->all->proceed = proceed;
-    if (check(p))
-        proceed(r);
-    else
-        writer_raw(&p->waiting, &r, sizeof(struct request *));
+    uv_close((uv_handle_t *)&all->timer, NULL);
+}
+
+void liveness_free(struct liveness *all)
+{
+    if (all != NULL)
+        reports_free(all->reports);
+    free(all);
 }

@@ -1,23 +1,35 @@
-/* Whether the participant of a database works. A branch that is prepared without one would keep its
- * locks until the participant returns, so the gateway then gives out no names. */
+/* Keeps blocks from preparing while their commit could not succeed, because their branches would
+ * hold locks in vain. A request waits through a short outage, and is refused in a longer one. */
 #ifndef TOOLS_GATEWAY_API_LIVENESS_H
 #define TOOLS_GATEWAY_API_LIVENESS_H
 
+#include "lib/cluster/cluster.h"
 #include "tools/gateway/http/request.h"
 
+/* A prefix, a database or a service that a commit needs. */
+struct need {
+    const struct placement *prefix; /* It belongs to any of the handle's views, or is NULL. */
+    bool writes;
+    node_id participant; /* Without a prefix, any participant of the database or service. */
+};
+
 struct liveness *liveness_new(struct gateway *g);
+/* Call it when no request is left, before the handle closes. */
+void liveness_stop(struct liveness *all);
 /* Call it after the loop has ended. NULL is fine. */
 void liveness_free(struct liveness *all);
 
-/* Calls proceed(), at once or later, if the participant with this id works. Otherwise it refuses
- * the request. All requests must have the same proceed(). */
-void liveness_require(struct request *r, node_id participant, void (*proceed)(struct request *r));
-/* Returns whether liveness_require() would proceed at once. */
+/* Calls proceed(), at once or later, if the quorum, the receipts and the `n` needs are available.
+ * Otherwise it refuses the request, after at most `timeout_ms`. It copies the needs. */
+void liveness_require(struct request *r, const struct need *needs, size_t n, uint32_t timeout_ms,
+                      void (*proceed)(struct request *r));
+/* Returns whether liveness_require() would proceed at once for this participant. */
 bool liveness_is_known(struct liveness *all, node_id participant);
-/* Asks the owners of all databases that have standbys, before clients need their names. */
+/* Returns whether some prefix, database or service of the cluster cannot commit now. */
+bool liveness_is_impaired(struct liveness *all);
+/* Asks for the map and the owners' state without waiting for the next period. */
 void liveness_check_owners(struct liveness *all);
-/* Asks the working participants again before their answers expire, so that a block after an idle
- * period does not wait for that round trip. Call it at least once a second. */
-void liveness_renew(struct liveness *all);
+/* Appends a line for each database whose blocks are being refused. */
+void liveness_describe(struct liveness *all, struct writer *out);
 
 #endif

@@ -2,6 +2,7 @@
 
 #include "clients/c/admin.h"
 #include "lib/system/log.h"
+#include "tools/gateway/api/liveness.h"
 
 #define PLAIN   "text/plain; charset=utf-8"
 #define REVOKED "this gateway's client was removed or its key was revoked: replace its credentials"
@@ -43,6 +44,7 @@ static void answer_ready(struct request *r)
     writer_format(&text, "%s: %d of %d coordinators heard, %d needed\n",
                   ready ? "ready" : "not ready", heard, cluster->coordinators, needed);
     writer_raw(&text, missing.data, missing.len);
+    liveness_describe(r->gateway->liveness, &text);
     if (ready && strcmp(r->head.method, "OPTIONS") == 0)
         request_answer(r, 204, NULL, bytes_of(NULL, 0));
     else
