@@ -223,8 +223,26 @@ groups:
           summary: "The p99 commit latency at {{ $labels.node }} is {{ $value | humanizeDuration }} above the round trip"
           description: "The gateway's live page shows the slowest commits and the time spent in each phase."
 
+      - alert: AssentBlocksRefused
+        expr: min by (job, database, cause) (assent_blocks_refused{cause!="drained"}) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Atomic blocks on {{ $labels.database }} are refused, with the cause {{ $labels.cause }}"
+          description: "Run 'assent status' to see what to do."
+
+      - alert: AssentDatabaseDrained
+        expr: max by (job, database) (assent_blocks_refused{cause="drained"}) == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Atomic blocks on {{ $labels.database }} are refused, because it is drained for maintenance"
+          description: "Run 'assent database resume' when the maintenance is finished."
+
       - alert: AssentDatabaseDown
-        expr: max by (job, node) (assent_database_up) == 0 unless on (job, node) assent_standby_ready
+        expr: |
+          max by (job, node) (assent_database_up) == 0 unless on (job, node) assent_standby_ready
+            unless on (job, node) assent_database_drained == 1
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -232,7 +250,9 @@ groups:
           description: "Run 'assent status' to see why."
 
       - alert: AssentStandbyNotReady
-        expr: max by (job, database, node) (assent_standby_ready) == 0
+        expr: |
+          max by (job, database, node) (assent_standby_ready) == 0
+            unless on (job, node) assent_database_drained == 1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -255,7 +275,9 @@ groups:
           description: "Run 'assent status' to list the transactions. Repair the tables, then run 'assent mended'."
 
       - alert: AssentDatabaseWarning
-        expr: max by (job, node) (assent_database_warnings) > 0
+        expr: |
+          max by (job, node) (assent_database_warnings) > 0
+            unless on (job, node) assent_database_drained == 1
         for: 10m
         labels: {severity: warning}
         annotations:

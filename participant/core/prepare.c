@@ -266,7 +266,7 @@ static assent_status refuse_locked(struct participant *p, const struct branch *b
         judged = true;
     if (!judged &&
         !p->resource->placed(p->resource->arg, b->claim, &b->participants, b->head.epoch)) {
-        *why = "the replicas of a key changed while the transaction waited for locks";
+        *why = "the cluster map changed while the transaction waited for locks";
         return ASSENT_MAP_CHANGED;
     }
     bool covered = lease_held(p) && hlc_now(&p->clock, p->stamp_ms) < lease_ceiling(p);

@@ -36,12 +36,12 @@ static struct blob *text_of(const uint8_t *data, size_t size)
 static void check(const struct cluster_state *census)
 {
     struct writer out = {0};
-    overview_write(census, &(struct doubts){0}, 1, &out);
+    overview_write(census, "_txn/", &(struct doubts){0}, 1, &out);
     json_t *json = json_loadb((const char *)out.data, out.len, 0, NULL);
     assert(json_array_size(json_object_get(json, "nodes")) == 2);
     json_decref(json);
     out.len = 0;
-    metrics_write(census, 1, &out);
+    metrics_write(census, "_txn/", 1, &out);
     writer_u8(&out, 0);
     for (const char *line = (const char *)out.data; *line != '\0'; line = strchr(line, '\n') + 1)
         assert(strncmp(line, "assent_", 7) == 0 || strncmp(line, "# ", 2) == 0);

@@ -29,6 +29,7 @@ bool database_state_of(const struct cluster_state *state, node_id owner, struct 
     *out = (struct database_state){.name = cluster_database_name(entry),
                                    .kind = kind_of(&entry->database),
                                    .owner = cluster_state_node(state, owner)};
+    out->drained = cluster_node_named(c, out->name)->database.drained;
     for (int i = 0; i < c->nodes; i++) {
         if (&c->node[i] == entry || strcmp(cluster_database_name(&c->node[i]), out->name) != 0)
             continue;

@@ -11,6 +11,7 @@ struct database_state {
     const char *name;
     const char *kind; /* "PostgreSQL", "MariaDB" or "MySQL", according to its URL. */
     const struct node_state *owner;
+    bool drained; /* Its server may then be stopped on purpose. */
     int standbys, ready;
     struct {
         const struct node_state *node;

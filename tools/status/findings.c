@@ -171,10 +171,11 @@ static void look_at_process(const struct patient *p)
                      p->node->name, (unsigned)mode);
 }
 
+/* The server of a drained database may be stopped on purpose. */
 static void look_at_database(const struct patient *p)
 {
     EACH_ROW (row, &p->own->database_warning)
-        findings_add(p->all, true,
+        findings_add(p->all, p->own->database_draining == 0 || p->own->database_diverged > 0,
                      p->node->database.dialect == SQL_SERVICE ? "services" : "databases", "%s: %s",
                      p->node->name, row->text);
 }
@@ -269,7 +270,7 @@ static void look_at_standbys(const struct patient *p)
             "standby with 'assent node add NAME=ADDRESS --datacenter DC --standby-of %s'",
             d.name, d.name);
     for (int i = 0; i < d.standbys; i++)
-        if (d.standby[i].obstacle != NULL)
+        if (d.standby[i].obstacle != NULL && !d.drained)
             findings_add(p->all, true, "databases", "%s cannot take over the database %s: %s",
                          d.standby[i].node->name, d.name, d.standby[i].obstacle);
 }

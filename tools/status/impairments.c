@@ -30,6 +30,7 @@ struct witness {
 struct diagnosis {
     const struct view *view;
     struct node_set answered;
+    bool lacks_relays;       /* A node that has answered cannot relay requests. */
     struct node_set no_room; /* the nodes that say themselves that their disk is full */
     struct witness witness[COORDINATORS_MAX]; /* the coordinators that answered and report health */
     int witnesses, quorum;
@@ -81,6 +82,7 @@ static void read_reports(struct diagnosis *d, const struct cluster_state *state)
 {
     EACH_NODE (node, state) {
         node_set_put(&d->answered, node->id, node->answered);
+        d->lacks_relays |= node->answered && (node->features & UNDERSTANDS_RELAYS) == 0;
         node_set_put(&d->no_room, node->id, node->disk_full != 0);
         /* Releases without this counter do not report health, so their silence proves nothing. */
         if (node->role != ROLE_COORDINATOR || d->witnesses == COORDINATORS_MAX ||
@@ -229,6 +231,8 @@ static void diagnose_link(struct diagnosis *d, const struct witness *w,
     node_set_add(&link->ends, node->id);
     link->avoids |= node->role == ROLE_COORDINATOR;
     link->redirects |= node->role == ROLE_PARTICIPANT;
+    link->stops_blocks |=
+        cause == IMPAIRMENT_CUT_LINK && cluster_has_database(node) && d->lacks_relays;
 }
 
 /* ---- what the cluster has done ---- */

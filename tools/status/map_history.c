@@ -4,9 +4,12 @@
 #include "lib/protocol/hlc.h"
 #include "lib/protocol/map_history.h"
 #include "lib/protocol/causes/released.h"
+#include "lib/protocol/sql/candidate.h"
 #include "tools/common/show.h"
 
-const char *map_cause_text(enum map_cause cause)
+#define TAKEOVER "a standby took over a database"
+
+static const char *cause_text(enum map_cause cause)
 {
     static const char *const text[] = {
         [MAP_FIRST] = "as the cluster file says",
@@ -20,20 +23,58 @@ const char *map_cause_text(enum map_cause cause)
     return (size_t)cause < sizeof text / sizeof text[0] ? text[cause] : "?";
 }
 
-const char *map_cause_explanation(enum map_cause cause)
+static const char *cause_explanation(enum map_cause cause)
 {
     if (cause == MAP_LOST)
         return "replicas were silent or delayed commits, or had full disks, or a database changed "
                "its owner";
     if (cause == MAP_COPIES)
         return "replicas made progress in catching up, or changed roles";
-    return map_cause_text(cause);
+    return cause_text(cause);
+}
+
+/* Returns whether the map closes owners of databases, and no other node. */
+static bool is_takeover(const struct map *map)
+{
+    bool any = false;
+    for (node_id node = 1; map->cause == MAP_LOST && node <= NODES_MAX; node++) {
+        if (map->closed_at[node] != map->number)
+            continue;
+        if (map_candidate(map, node) == NULL)
+            return false;
+        any = true;
+    }
+    return any;
+}
+
+const char *map_cause_text(const struct map *map)
+{
+    return is_takeover(map) ? TAKEOVER : cause_text(map->cause);
+}
+
+const char *map_cause_explanation(const struct map *map)
+{
+    return is_takeover(map) ? TAKEOVER : cause_explanation(map->cause);
+}
+
+static bool lists_only_takeovers(struct bytes text)
+{
+    struct bytes line;
+    bool any = false;
+    while (map_text_next_sentence(&text, &line)) {
+        if (!released_mentions(line, RELEASED_TAKEOVER))
+            return false;
+        any = true;
+    }
+    return any;
 }
 
 static const char *specific_cause(const struct map_change *c, const char *cause)
 {
     if (c->cause == MAP_LOST && released_history_line(c->text, NULL) == HISTORY_FULL_DISK)
         return "the disk of a replica was full";
+    if (c->cause == MAP_LOST && lists_only_takeovers(c->text))
+        return TAKEOVER;
     return c->cause == MAP_AGAIN && map_change_is_loss(c) ? "a backup or a disk was restored"
                                                           : cause;
 }
@@ -43,7 +84,7 @@ static void print_change(const struct map_change *c)
     char time[COMMAND_TIME_TEXT];
     struct bytes text = c->text, line;
     printf("map %u, %s, by %s: %s\n", c->number, command_time_text(hlc_from_ms(c->made_ms), time),
-           c->by.text, specific_cause(c, map_cause_explanation(c->cause)));
+           c->by.text, specific_cause(c, cause_explanation(c->cause)));
     while (map_text_next_sentence(&text, &line)) {
         printf("  ");
         command_print_bytes(stdout, line);
@@ -62,7 +103,7 @@ static json_t *json_change(const struct map_change *c)
         "{s:i, s:s, s:s, s:s, s:o}", "number", (int)c->number, "since",
         command_time_text(hlc_from_ms(c->made_ms), time),
         c->cause == MAP_ORDERED || c->cause == MAP_FAILOVER ? "ordered_by" : "coordinator",
-        c->by.text, "cause", specific_cause(c, map_cause_text(c->cause)), "changes", changes);
+        c->by.text, "cause", specific_cause(c, cause_text(c->cause)), "changes", changes);
 }
 
 int map_history(const struct command_call *call, assent *db, uint32_t timeout_ms)

@@ -34,6 +34,7 @@ bool released_lacks_majority(struct bytes refusal);
 #define RELEASED_LOSS_TO      " to '"
 #define RELEASED_FULL_DISK    "full disk: "
 #define RELEASED_ABANDONED    "abandons "
+#define RELEASED_TAKEOVER     "takes over the database"
 #define RELEASED_REVIEWED     "records that the failovers were reviewed"
 
 #define RELEASED_PREFIX_BYTES_MAX 128

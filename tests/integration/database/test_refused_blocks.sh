@@ -41,6 +41,12 @@ ok 'the names of another database are marked' eventually says '"impaired": ?true
 ok 'the refusal names the owner' eventually says 'participant shop is down.* 424$' eval 'name shop | tr -d "\n"'
 like 'a preflight that needs it is refused' "$(preflight "$ON_KEY, $ON_SHOP" | tr -d '\n')" 'refused.*UNREACHABLE.*shop.* 424$'
 like 'another one passes' "$(preflight "$ON_KEY")" '^\{\}'
+REFUSED='atomic blocks on shop are refused: its participant shop is down'
+like 'the status says so' "$("$ASSENT" status 2>&1)" "^WARNING: $REFUSED"
+like '... as does doctor' "$("$ASSENT" doctor 2>&1 | tr -s ' \n' ' ')" "PROBLEM databases $REFUSED"
+like '... and the readiness probe' "$(curl -s "$gateway_url/readyz")" "^$REFUSED"
+like '... and the live page' "$(curl -s "$gateway_url/overview.json" | jq -c '.refused_blocks | map(.database)')" '^\["shop"]$'
+like '... and a metric' "$(curl -s "$gateway_url/metrics")" '^assent_blocks_refused.database="shop",cause="owner_down". 1'
 start shop
 ok 'the mark goes when the owner is back' eventually is_unimpaired
 

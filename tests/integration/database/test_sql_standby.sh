@@ -36,6 +36,7 @@ for at in "${databases[@]}"; do
     branch_prepare 'INSERT INTO item VALUES (3)' "$at"
     ok '... and branches' "$ASSENT" txn --timeout "${DEADLINE}s" branch "$branch"
 done
+like 'the history calls it a takeover' "$("$ASSENT" map --history)" ': a standby took over a database$'
 like 'a repeated request gets the first answer' "$(put first "${committed[@]}")" '"status": ?"committed"'
 fails 'the command does not retry a branch of the old owner' 1 MAP_CHANGED timeout "$DEADLINE" "$ASSENT" txn --timeout 10m branch "$abandoned"
 like 'an abandoned branch has an outcome' "$("$ASSENT" outcome "$abandoned" 2>&1)" 'none can'

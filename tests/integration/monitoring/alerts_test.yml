@@ -178,6 +178,22 @@ tests:
           - {labels: '{alertname="AssentDatabaseDiverged", node="bad"}', value: 1}
           - {labels: '{alertname="AssentDatabaseWarning", node="bad"}', value: 1}
 
+  - name: refused blocks
+    interval: 1m
+    input_series:
+      - {series: 'assent_blocks_refused{database="good", cause="owner_down"}', values: 0x19 1}
+      - {series: 'assent_blocks_refused{database="bad", cause="no_quorum"}', values: 1x20}
+      - {series: 'assent_blocks_refused{database="idle", cause="drained"}', values: 1x20}
+      - {series: 'assent_database_drained{node="idle"}', values: 1x20}
+      - {series: 'assent_database_up{node="idle"}', values: 0x20}
+      - {series: 'assent_database_warnings{node="idle"}', values: 1x20}
+    promql_expr_test:
+      - expr: count by (alertname, database) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="AssentBlocksRefused", database="bad"}', value: 1}
+          - {labels: '{alertname="AssentDatabaseDrained", database="idle"}', value: 1}
+
   - name: standbys
     interval: 1m
     input_series:

@@ -105,7 +105,7 @@ static void print_table(const struct shown *v)
     if (v->map->cause != MAP_FIRST)
         printf(", since %s, by %s", command_time_text(hlc_from_ms(v->map->made_ms), time),
                node_name(v, v->map->driver));
-    printf(": %s\n", map_cause_explanation(v->map->cause));
+    printf(": %s\n", map_cause_explanation(v->map));
     if (v->map->described != 0)
         printf("the cluster file is that of map %u, ordered by %s\n", v->map->described,
                v->map->by.text);
@@ -155,7 +155,7 @@ static void print_json(const struct shown *v)
                                         "replicas", replicas, "majority", mode_json(v, p)));
     }
     json_t *json = json_pack("{s:i, s:s, s:b}", "number", (int)v->map->number, "cause",
-                             map_cause_text(v->map->cause), "newest", !may_be_old(v));
+                             map_cause_text(v->map), "newest", !may_be_old(v));
     if (v->map->cause != MAP_FIRST) {
         json_object_set_new(json, "since",
                             json_string(command_time_text(hlc_from_ms(v->map->made_ms), time)));

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "tools/cli/subcommands.h"
+#include "tools/cli/cluster/receipts.h"
 #include "tools/cli/cluster/status_databases.h"
 #include "tools/status/status_doubt.h"
 #include "tools/cli/cluster/status_followers.h"
@@ -15,6 +16,7 @@
 #include "tools/status/status_masters.h"
 #include "tools/common/show.h"
 #include "tools/common/unanswered.h"
+#include "tools/status/availability.h"
 #include "tools/status/change_state.h"
 #include "tools/status/databases.h"
 #include "tools/status/failovers.h"
@@ -90,12 +92,13 @@ static void print_json(const struct cluster_state *state)
     struct impairments impairments = impairments_find(state);
     struct failover_review *reviews = failover_reviews_find(state);
     command_json_print(
-        json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "nodes", array, "away",
+        json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "nodes", array, "away",
                   status_away_json(state), "followers", status_followers_json(state), "kept",
                   status_kept_json(state), "waits", waits_json(waits), "impairments",
                   impairments_json(state->view, &impairments), "majority",
                   status_majority_json(state), "failovers", failover_reviews_json(reviews),
-                  "change", change_state_json(state), "databases", databases_json(state)));
+                  "change", change_state_json(state), "databases", databases_json(state),
+                  "refused_blocks", availability_json(state, RECEIPTS_PREFIX)));
     free(reviews);
     impairments_free(&impairments);
     free(waits);

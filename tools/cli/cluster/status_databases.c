@@ -4,7 +4,9 @@
 #include <stdio.h>
 #include <sys/param.h>
 
+#include "tools/cli/cluster/receipts.h"
 #include "tools/common/show.h"
+#include "tools/status/availability.h"
 #include "tools/status/databases.h"
 
 #define COLUMNS "%-*s  %-10s  %-*s  %8s  %8s  "
@@ -48,11 +50,21 @@ static void print_obstacles(const struct database_state *d)
                                d->standby[i].node->name, d->name, d->standby[i].obstacle);
 }
 
+static void print_refusals(const struct cluster_state *state)
+{
+    json_t *all = availability_json(state, RECEIPTS_PREFIX);
+    for (size_t i = 0; i < json_array_size(all); i++)
+        command_print_line(stdout, "WARNING: %s",
+                           json_string_value(json_object_get(json_array_get(all, i), "text")));
+    json_decref(all);
+}
+
 void status_databases_print(const struct cluster_state *state)
 {
     struct database_state d;
+    print_refusals(state);
     EACH_NODE (node, state)
-        if (database_state_of(state, node->id, &d))
+        if (database_state_of(state, node->id, &d) && !d.drained)
             print_obstacles(&d);
     EACH_NODE (node, state)
         EACH_ROW (row, &node->database_warning)

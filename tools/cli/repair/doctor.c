@@ -14,6 +14,7 @@
 #include "tools/cli/repair/doubt.h"
 #include "tools/cli/subcommands.h"
 #include "tools/common/show.h"
+#include "tools/status/availability.h"
 #include "tools/status/failovers.h"
 #include "tools/status/findings.h"
 #include "tools/status/impairment_text.h"
@@ -78,6 +79,18 @@ static void look_at_work(const struct checkup *c)
                      "status' shows that all replicas have caught up",
                      map_away(c->view->map),
                      map_away(c->view->map) == 1 ? "replica is" : "replicas are");
+}
+
+static void look_at_blocks(const struct checkup *c)
+{
+    json_t *all = availability_json(c->state, RECEIPTS_PREFIX);
+    for (size_t i = 0; i < json_array_size(all); i++) {
+        const json_t *refusal = json_array_get(all, i);
+        const char *cause = json_string_value(json_object_get(refusal, "cause"));
+        findings_add(c->findings, strcmp(cause, outage_name(OUTAGE_DRAINED)) != 0, "databases",
+                     "%s", json_string_value(json_object_get(refusal, "text")));
+    }
+    json_decref(all);
 }
 
 static void look_at_rollbacks(const struct checkup *c)
@@ -217,6 +230,7 @@ int doctor_look(const struct command_call *call, struct checkup *c)
     doctor_look_at_own_file(c, command_cluster_file(call));
     doctor_look_at_unanswered(c, &impairments, command_cluster_file(call));
     look_at_work(c);
+    look_at_blocks(c);
     look_at_failovers(c);
     look_at_rollbacks(c);
     look_at_majorities(c);

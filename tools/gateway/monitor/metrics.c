@@ -6,6 +6,7 @@
 #include "tools/gateway/monitor/exposition.h"
 #include "tools/gateway/monitor/impairment_metrics.h"
 #include "tools/gateway/monitor/majority_metrics.h"
+#include "tools/status/availability.h"
 #include "tools/status/activity/bottlenecks.h"
 #include "tools/status/databases.h"
 #include "tools/status/failovers.h"
@@ -308,6 +309,31 @@ static void write_databases(struct exposition *x, const struct cluster_state *c)
     }
 }
 
+static void write_refusals(struct exposition *x, const struct cluster_state *c,
+                           const char *receipts)
+{
+    const struct availability a = availability_of(c);
+    struct database_state d;
+    exposition_family(x, "blocks_refused",
+                      "1 while atomic blocks on the database are refused for this cause.");
+    EACH_NODE (n, c) {
+        if (!database_state_of(c, n->id, &d))
+            continue;
+        const enum outage outage = availability_of_blocks(&a, n->id, receipts);
+        for (enum outage cause = OUTAGE_NO_QUORUM; cause < OUTAGES; cause++)
+            exposition_sample(x, LABELS("database", d.name, "cause", outage_name(cause)),
+                              outage == cause);
+    }
+    exposition_family(x, "database_drained", "1 if the participant's database is drained.");
+    EACH_NODE (n, c) {
+        const struct cluster_node *entry = cluster_node(c->view->cluster, n->id);
+        if (cluster_has_database(entry))
+            exposition_sample(x, LABELS("node", n->name),
+                              cluster_node_named(c->view->cluster, cluster_database_name(entry))
+                                  ->database.drained);
+    }
+}
+
 static void write_failovers(struct exposition *x, const struct cluster_state *c)
 {
     double in_state[REVIEW_STATES] = {0};
@@ -359,7 +385,8 @@ static void write_bottlenecks(struct exposition *x, const struct cluster_state *
     write_queues(x, c, true);
 }
 
-void metrics_write(const struct cluster_state *c, uint64_t wall_ms, struct writer *out)
+void metrics_write(const struct cluster_state *c, const char *receipts, uint64_t wall_ms,
+                   struct writer *out)
 {
     struct exposition x = {.out = out};
     write_nodes(&x, c);
@@ -370,6 +397,7 @@ void metrics_write(const struct cluster_state *c, uint64_t wall_ms, struct write
     write_replicas(&x, c);
     write_failovers(&x, c);
     write_databases(&x, c);
+    write_refusals(&x, c, receipts);
     write_bottlenecks(&x, c);
     majority_metrics_write(&x, c);
     impairment_metrics_write(&x, c);

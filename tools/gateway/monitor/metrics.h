@@ -5,7 +5,8 @@
 
 #include "tools/status/cluster_state.h"
 
-/* Appends them. wall_ms: Unix time. */
-void metrics_write(const struct cluster_state *c, uint64_t wall_ms, struct writer *out);
+/* Appends them. wall_ms: Unix time. `receipts` is the gateway's prefix for receipts. */
+void metrics_write(const struct cluster_state *c, const char *receipts, uint64_t wall_ms,
+                   struct writer *out);
 
 #endif

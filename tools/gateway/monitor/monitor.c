@@ -46,9 +46,11 @@ static void write_text(uv_work_t *work)
 {
     struct round *round = work->data;
     if (round->for_page)
-        overview_write(round->state, &round->doubts, clock_wall_ms(), &round->text);
+        overview_write(round->state, round->gateway->options.receipts, &round->doubts,
+                       clock_wall_ms(), &round->text);
     else
-        metrics_write(round->state, clock_wall_ms(), &round->text);
+        metrics_write(round->state, round->gateway->options.receipts, clock_wall_ms(),
+                      &round->text);
     cluster_state_free(round->state);
 }
 

@@ -1,6 +1,7 @@
 #include "tools/gateway/monitor/overview.h"
 
 #include "clients/c/admin.h"
+#include "tools/status/availability.h"
 #include "tools/status/change_state.h"
 #include "tools/status/failovers.h"
 #include "tools/status/impairment_text.h"
@@ -58,15 +59,15 @@ static json_t *led_json(const struct node_state *node)
 static json_t *node_json(const struct cluster_state *c, int index)
 {
     static const enum node_field shown[] = {
-        NODE_FIELD_incarnation,        NODE_FIELD_uptime_ms,
-        NODE_FIELD_in_doubt_oldest_ms, NODE_FIELD_mixed,
-        NODE_FIELD_has_lease,          NODE_FIELD_disk_full,
-        NODE_FIELD_rolled_back,        NODE_FIELD_disk_bytes,
-        NODE_FIELD_disk_free_bytes,    NODE_FIELD_storage_stalled_ms,
-        NODE_FIELD_follows_behind_ms,  NODE_FIELD_database_up,
-        NODE_FIELD_database_diverged,  NODE_FIELD_service_unconfirmed,
-        NODE_FIELD_service_abandoned,  NODE_FIELD_service_failing,
-        NODE_FIELD_standby_ready};
+        NODE_FIELD_incarnation,         NODE_FIELD_uptime_ms,
+        NODE_FIELD_in_doubt_oldest_ms,  NODE_FIELD_mixed,
+        NODE_FIELD_has_lease,           NODE_FIELD_disk_full,
+        NODE_FIELD_rolled_back,         NODE_FIELD_disk_bytes,
+        NODE_FIELD_disk_free_bytes,     NODE_FIELD_storage_stalled_ms,
+        NODE_FIELD_follows_behind_ms,   NODE_FIELD_database_up,
+        NODE_FIELD_database_draining,   NODE_FIELD_database_diverged,
+        NODE_FIELD_service_unconfirmed, NODE_FIELD_service_abandoned,
+        NODE_FIELD_service_failing,     NODE_FIELD_standby_ready};
     const struct node_state *node = &c->node[index];
     int64_t value;
     json_t *json = json_pack("{s:s, s:s, s:s, s:b, s:o*, s:s, s:o*}", "name", node->name, "role",
@@ -193,8 +194,8 @@ static json_t *add_array(json_t *object, const char *name)
     return array;
 }
 
-void overview_write(const struct cluster_state *c, const struct doubts *doubts, uint64_t wall_ms,
-                    struct writer *out)
+void overview_write(const struct cluster_state *c, const char *receipts,
+                    const struct doubts *doubts, uint64_t wall_ms, struct writer *out)
 {
     const struct cluster *cluster = c->view->cluster;
     const struct map *map = c->view->map;
@@ -203,15 +204,15 @@ void overview_write(const struct cluster_state *c, const struct doubts *doubts, 
     round_trips_measure(&trips, c);
     majority_nodes_init(&majority, c);
     majority.trips = &trips;
-    json_t *json =
-        json_pack("{s:s, s:I, s:i, s:b, s:o, s:o, s:{s:I, s:I, s:s}}", "cluster", cluster->name,
-                  "time_ms", (json_int_t)wall_ms, "doubt_ms", OVERVIEW_DOUBT_MS, "more_doubts",
-                  doubts->more, "datacenters", datacenters_json(cluster, &trips), "advice",
-                  advice_json(c), "map", "number", (json_int_t)map->number, "made_ms",
-                  (json_int_t)map->made_ms, "cause", map_cause_text(map->cause));
+    json_t *json = json_pack(
+        "{s:s, s:I, s:i, s:b, s:o, s:o, s:{s:I, s:I, s:s}}", "cluster", cluster->name, "time_ms",
+        (json_int_t)wall_ms, "doubt_ms", OVERVIEW_DOUBT_MS, "more_doubts", doubts->more,
+        "datacenters", datacenters_json(cluster, &trips), "advice", advice_json(c), "map", "number",
+        (json_int_t)map->number, "made_ms", (json_int_t)map->made_ms, "cause", map_cause_text(map));
     struct impairments impairments = impairments_find(c);
     json_object_set_new(json, "impairments", impairments_json(c->view, &impairments));
     impairments_free(&impairments);
+    json_object_set_new(json, "refused_blocks", availability_json(c, receipts));
     json_object_set_new(json, "databases", databases_json(c));
     json_t *list = add_array(json, "nodes");
     for (int i = 0; i < cluster->nodes; i++)

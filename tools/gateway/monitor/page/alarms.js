@@ -48,12 +48,12 @@ const FAULTS = [
   {
     word: 'database down', level: 'critical', title: 'A database is unavailable',
     text: "Transactions that use the database abort. Run 'assent status' to see the cause.",
-    has: (n) => n.database_up === 0 && n.standby_ready === undefined,
+    has: (n) => n.database_up === 0 && n.standby_ready === undefined && !n.database_draining,
   },
   {
     word: 'not ready', level: 'warning', title: 'A standby cannot take over its database',
     text: 'The table of databases shows the cause.',
-    has: (n) => n.standby_ready === 0,
+    has: (n) => n.standby_ready === 0 && !n.database_draining,
   },
   {
     word: 'diverged', level: 'critical', title: 'A database has diverged from a decided outcome',
@@ -168,6 +168,12 @@ export function alarmsOf(o) {
   }
   for (const { level, title, text, has } of FAULTS)
     raise(level, title, o.nodes.filter((node) => has(node, o)).map((node) => node.name), text);
+  for (const { cause, text } of o.refused_blocks) {
+    const sentence = `${text[0].toUpperCase()}${text.slice(1)}.`;
+    alarms.push(cause === 'drained'
+      ? { level: 'warning', title: 'A database is drained', text: sentence }
+      : { level: 'critical', title: 'Atomic blocks are refused', text: sentence });
+  }
   raise('warning', 'Replicas are missing', prefixes((p) => p.replicas.some((r) => !r.ready && !r.going)),
     'Fewer replicas are in sync than the cluster file specifies.');
   alarms.sort((a, b) => Number(b.level === 'critical') - Number(a.level === 'critical'));

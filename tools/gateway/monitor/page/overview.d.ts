@@ -17,6 +17,7 @@ interface Overview {
   /** The warnings of `assent status`. */
   advice: { text: string }[];
   impairments: Impairment[];
+  refused_blocks: { database: string; cause: 'no_quorum' | 'receipts' | 'owner_down' | 'database_down' | 'drained'; text: string }[];
   slow: SlowCommit[];
   databases: Database[];
   doubts: Doubt[];
@@ -64,6 +65,7 @@ interface ClusterNode {
   storage_stalled_ms?: number;
   follows_behind_ms?: number;
   database_up?: number;
+  database_draining?: number;
   standby_ready?: number;
   database_diverged?: number;
   service_failing?: number;

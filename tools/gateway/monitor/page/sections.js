@@ -91,12 +91,18 @@ export const tiles = (o, rates) => {
   ];
 };
 
+/** @type {(o: Overview, database: string, owner: string) => ReturnType<typeof badge>} */
+const ownerBadge = (o, database, owner) => {
+  const cause = o.refused_blocks.find((refusal) => refusal.database === database)?.cause;
+  if (cause === undefined) return badge('good', owner);
+  return cause === 'drained' ? badge('warning', `${owner}: drained`) : badge('critical', `${owner}: refuses blocks`);
+};
+
 /** @param {Overview} o */
 export const databases = (o) => [
   table('Databases', DATABASE_HEADS, o.databases.map(({ database, kind, owner, prepared, oldest_ms, standbys }) => [
     database, kind,
-    o.nodes.some((node) => node.name === owner && node.database_up === 1) ?
-      badge('good', owner) : badge('critical', `${owner}: not working`),
+    ownerBadge(o, database, owner),
     known(prepared, String), known(oldest_ms, (ms) => (ms < 1000 ? `${ms} ms` : age(ms))),
     standbys.length === 0 ? 'None' : wraps(...standbys.map(({ node, ready, obstacle }) => el('div', {},
       badge(ready ? 'good' : 'warning', node), ready ? 'can take over' : `cannot take over: ${obstacle}`))),
