@@ -37,7 +37,7 @@ for round in 1 2; do
     is "a drain right after a resume waits again ($round)" "$? $(prepared)" '0 '
 done
 ok 'the status shows the drain' warns 'ledger: the database is drained, .*resume'
-like 'doctor does not call it a problem' "$("$ASSENT" doctor 2>&1 | tr -s ' \n' ' ')" 'advice databases atomic blocks on ledger are refused: the database is drained'
+like 'doctor does not call it a problem' "$("$ASSENT" doctor 2>&1 | tr -s ' \n' ' ')" 'advice databases: atomic blocks on ledger are refused: the database is drained'
 ok 'statements are refused' is_refused ledger drained
 ledger "BEGIN; UPDATE account SET balance = 2; PREPARE TRANSACTION '$late'"
 txn branch "$late"

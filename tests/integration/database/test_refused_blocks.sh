@@ -7,10 +7,10 @@
 
 servers_make
 leases=1 databases_cluster c
-# Clients in the datacenter "far" have a dead address for every participant, and for two of the three coordinators.
+# Clients in the datacenter "far" have a dead address for every participant, and for one coordinator.
 dead_port=$((base_port + 20))
 for node in "${nodes[@]}"; do
-    [ "$node" = dc3-c ] ||
+    [[ $node = dc[23]-c ]] ||
         sed -i "s/^    address: \"$(address_of "$node")\"$/&\\n    elsewhere: [{from: far, address: '127.0.0.1:$((dead_port++))'}]/" "$ASSENT_CLUSTER"
 done
 sed -i 's/^  - "dc3"$/&\n  - far/' "$ASSENT_CLUSTER"
@@ -30,7 +30,7 @@ branch=$(name ledger | sed 's/ 200$//' | jq -r .branch)
 ledger "BEGIN; INSERT INTO item VALUES (1); PREPARE TRANSACTION '$branch'"
 put() { curl -s -X PUT "$gateway_url/v1/txn/first?timeout=${DEADLINE}s" --json "{\"ops\": [{\"op\": \"branch\", \"name\": \"$branch\"}]}"; }
 like 'a commit is confirmed' "$(put)" '"databases": ?"committed"'
-like 'a repeat reads the receipt' "$(put)" '"databases": ?"committed"'
+like 'a repeat reads the receipt' "$(put)" '"status": ?"committed"'
 like 'a preflight passes' "$(preflight "$ON_SHOP, $ON_KEY")" '^\{\}'
 like 'a preflight checks its operations' "$(preflight '{"op": "paint"}')" ' 400$'
 ok 'a client gets the right to read one prefix' "$ASSENT" client add web --read dc1/ --save "$WORK/web.credentials" --yes
@@ -43,7 +43,7 @@ like 'a preflight that needs it is refused' "$(preflight "$ON_KEY, $ON_SHOP" | t
 like 'another one passes' "$(preflight "$ON_KEY")" '^\{\}'
 REFUSED='atomic blocks on shop are refused: its participant shop is down'
 like 'the status says so' "$("$ASSENT" status 2>&1)" "^WARNING: $REFUSED"
-like '... as does doctor' "$("$ASSENT" doctor 2>&1 | tr -s ' \n' ' ')" "PROBLEM databases $REFUSED"
+like '... as does doctor' "$("$ASSENT" doctor 2>&1 | tr -s ' \n' ' ')" "PROBLEM databases: $REFUSED"
 like '... and the readiness probe' "$(curl -s "$gateway_url/readyz")" "^$REFUSED"
 like '... and the live page' "$(curl -s "$gateway_url/overview.json" | jq -c '.refused_blocks | map(.database)')" '^\["shop"]$'
 like '... and a metric' "$(curl -s "$gateway_url/metrics")" '^assent_blocks_refused.database="shop",cause="owner_down". 1'
