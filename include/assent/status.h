@@ -41,7 +41,7 @@ extern "C" {
     X(ROLLED_BACK,    20, 0, 0, "rolled back by the application")                                  \
     X(MISMATCH,       21, 0, 0, "epoch or coordinator set differs")                                \
     X(CHANGED,        22, 1, 0, "a key that the transaction read was written since")               \
-    X(MAP_CHANGED,    23, 1, 0, "the replicas of a key changed during the request")                \
+    X(MAP_CHANGED,    23, 1, 0, "a key's replicas or a database's owner changed meanwhile")        \
     X(NO_LEASE,       24, 1, 0, "the replica cannot confirm that its data is current")             \
     X(SQL_FAILED,     25, 0, 0, "a database rejected its part of the transaction")                 \
     X(SERVICE_REFUSED, 26, 0, 0, "a service refused its part of the transaction")                  \

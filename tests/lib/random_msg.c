@@ -352,12 +352,6 @@ static void fill_maps(struct prng *p, struct msg *m)
                                         blob_or_null(p),
                                         blob_or_null(p)};
         break;
-    case MSG_RELAY:
-        m->relay = (struct msg_relay){(node_id)prng_below(p, NODES_MAX + 1),
-                                      number(p),
-                                      {"app"},
-                                      blob_new(bytes_of_text("body"))};
-        break;
     case MSG_DETOUR:
         m->detour = (struct msg_detour){(node_id)prng_below(p, NODES_MAX + 1), number32(p),
                                         blob_or_null(p)};
@@ -410,6 +404,12 @@ static void fill_reads(struct prng *p, struct msg *m)
         m->watch_result = (struct msg_watch_result){
             number(p),       status(p),      number(p), number(p), {number32(p), number(p)},
             text_or_null(p), blob_or_null(p)};
+        break;
+    case MSG_RELAY:
+        m->relay = (struct msg_relay){(node_id)prng_below(p, NODES_MAX + 1),
+                                      number(p),
+                                      {"app"},
+                                      blob_new(bytes_of_text("body"))};
         break;
     case MSG_PING:
     case MSG_PONG:

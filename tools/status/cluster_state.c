@@ -123,6 +123,12 @@ void node_state_clear(struct node_state *node)
                                 .why = "not asked"};
 }
 
+void node_state_renew(struct node_state *node, const assent_node *answers, size_t n, size_t index)
+{
+    node_state_clear(node);
+    node_state_parse(node, admin_node_status(answers, n, index));
+}
+
 json_t *node_answer_json(const assent_node *answer)
 {
     json_t *json = json_object();

@@ -97,6 +97,8 @@ bool cluster_state_is_available(const struct cluster_state *state, int placement
 
 /* Adds the lines of a status text. It skips unknown and malformed lines, and repeated fields. */
 void node_state_parse(struct node_state *node, const char *text);
+/* Replaces the node's report with answers[index], one of `n`. It borrows the answers. */
+void node_state_renew(struct node_state *node, const assent_node *answers, size_t n, size_t index);
 /* Forgets everything that the node has reported. */
 void node_state_clear(struct node_state *node);
 /* Returns every line of the answer, known or not, as a member of a new JSON object. */

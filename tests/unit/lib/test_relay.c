@@ -1,4 +1,4 @@
-/* Requests that reach a participant through a coordinator: lib/wire/relay and the client's bypass. */
+/* Requests that pass through a coordinator: lib/wire/relay and the client's bypass. */
 #define ASSENT_MUTANTS 1
 
 #include <setjmp.h>

@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "tests/unit/tools/state_fixture.h"
-#include "tools/status/availability.h"
+#include "tools/status/blocks/availability.h"
 
 #define KEY "00000000000000000000000000000000000000000000000000000000000000"
 #define NODE(id, name, more)                                                                       \
@@ -21,8 +21,10 @@ static const char file[] =
     "datacenters: [dc1]\n"
     "clients: [{name: app, keys: [" KEY "41], admin: yes}]\n"
     "nodes:\n"
-    NODE(1, c1, "role: coordinator") NODE(2, c2, "role: coordinator") NODE(3, c3, "role: coordinator")
-    NODE(4, p1, "role: participant") NODE(5, p2, "role: participant") NODE(6, p3, "role: participant")
+    NODE(1, c1, "role: coordinator") NODE(2, c2, "role: coordinator")
+    NODE(3, c3, "role: coordinator")
+    NODE(4, p1, "role: participant") NODE(5, p2, "role: participant")
+    NODE(6, p3, "role: participant")
     NODE(7, ledger, "role: participant, database: 'postgresql://h/bank'")
     "placement:\n"
     "  - {prefix: '_txn/', participants: [p1, p2, p3], writes: majority}\n"

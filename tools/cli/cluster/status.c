@@ -16,7 +16,7 @@
 #include "tools/status/status_masters.h"
 #include "tools/common/show.h"
 #include "tools/common/unanswered.h"
-#include "tools/status/availability.h"
+#include "tools/status/blocks/availability.h"
 #include "tools/status/change_state.h"
 #include "tools/status/databases.h"
 #include "tools/status/failovers.h"

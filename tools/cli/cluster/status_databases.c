@@ -6,7 +6,7 @@
 
 #include "tools/cli/cluster/receipts.h"
 #include "tools/common/show.h"
-#include "tools/status/availability.h"
+#include "tools/status/blocks/availability.h"
 #include "tools/status/databases.h"
 
 #define COLUMNS "%-*s  %-10s  %-*s  %8s  %8s  "

@@ -14,7 +14,7 @@
 #include "tools/cli/repair/doubt.h"
 #include "tools/cli/subcommands.h"
 #include "tools/common/show.h"
-#include "tools/status/availability.h"
+#include "tools/status/blocks/availability.h"
 #include "tools/status/failovers.h"
 #include "tools/status/findings.h"
 #include "tools/status/impairment_text.h"

@@ -6,7 +6,7 @@
 #include "lib/cluster/write.h"
 #include "lib/system/clock.h"
 #include "tools/gateway/api/reports.h"
-#include "tools/status/availability.h"
+#include "tools/status/blocks/availability.h"
 
 /* A restart or a takeover takes less than this. Until an outage is so old, requests wait. */
 #define RESTART_US 4000000u

@@ -4,7 +4,7 @@
 #include "lib/protocol/sql/candidate.h"
 #include "lib/system/clock.h"
 #include "tools/gateway/api/slots.h"
-#include "tools/status/availability.h"
+#include "tools/status/blocks/availability.h"
 
 /* These are the periods of the questions. An owner that no request needs is asked least often. */
 #define URGENT_US      40000u
@@ -139,15 +139,17 @@ static void on_map(struct node_answers answers, void *arg)
         all->changed(all->gateway);
 }
 
-static void take_report(struct probe *p, const char *text)
+static void take_report(struct probe *p, const struct node_answers *answers)
 {
     struct reports *all = p->all;
     struct gateway *g = all->gateway;
     struct node_state *report = report_of(reports_state(all), p->node);
-    if (report == NULL || (*text == '\0' && p->direct)) /* The node is merely busy. */
+    if (report == NULL)
         return;
-    node_state_clear(report);
-    node_state_parse(report, text);
+    const size_t index = (size_t)(report - all->state->node);
+    if (answers->node[index].text[0] == '\0' && p->direct) /* The node is merely busy. */
+        return;
+    node_state_renew(report, answers->node, answers->n, index);
     p->answered_us = clock_now_us();
     p->direct = admin_link_uv(g->db, p->node) == ADMIN_LINK_HEARD;
     if (report->map > all->state->view->map->number && all->state->view->fault == NULL &&
@@ -165,11 +167,8 @@ static void on_answer(struct node_answers answers, void *arg)
     struct probe *p = arg;
     struct gateway *g = p->all->gateway;
     p->asking = false;
-    if (g->db != NULL && answers.cluster == admin_view(g->db)->cluster) {
-        const struct cluster_node *entry = cluster_node(answers.cluster, p->node);
-        take_report(
-            p, admin_node_status(answers.node, answers.n, (size_t)(entry - answers.cluster->node)));
-    }
+    if (g->db != NULL && answers.cluster == admin_view(g->db)->cluster)
+        take_report(p, &answers);
     admin_answers_free(&answers);
     if (g->db != NULL)
         p->all->changed(g);

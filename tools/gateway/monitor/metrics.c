@@ -6,7 +6,7 @@
 #include "tools/gateway/monitor/exposition.h"
 #include "tools/gateway/monitor/impairment_metrics.h"
 #include "tools/gateway/monitor/majority_metrics.h"
-#include "tools/status/availability.h"
+#include "tools/status/blocks/availability.h"
 #include "tools/status/activity/bottlenecks.h"
 #include "tools/status/databases.h"
 #include "tools/status/failovers.h"

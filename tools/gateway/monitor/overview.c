@@ -1,7 +1,7 @@
 #include "tools/gateway/monitor/overview.h"
 
 #include "clients/c/admin.h"
-#include "tools/status/availability.h"
+#include "tools/status/blocks/availability.h"
 #include "tools/status/change_state.h"
 #include "tools/status/failovers.h"
 #include "tools/status/impairment_text.h"

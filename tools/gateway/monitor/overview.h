@@ -10,7 +10,8 @@
 #define OVERVIEW_DOUBT_MS 2000u
 #define OVERVIEW_DOUBTS   10u
 
-/* Appends it. `doubts` is all zeros if nobody was asked. wall_ms: Unix time. `receipts` is the gateway's prefix for receipts. */
+/* Appends it. `doubts` is all zeros if nobody was asked. wall_ms: Unix time.
+ * `receipts` is the gateway's prefix for receipts. */
 void overview_write(const struct cluster_state *c, const char *receipts,
                     const struct doubts *doubts, uint64_t wall_ms, struct writer *out);
 

@@ -1,4 +1,4 @@
-#include "tools/status/availability.h"
+#include "tools/status/blocks/availability.h"
 
 #include "lib/protocol/sql/sql.h"
 

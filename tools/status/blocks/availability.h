@@ -1,8 +1,8 @@
 /* Judges whether a commit could succeed now, from what the coordinators and the owners of databases
  * report. The observer's own links do not matter. The gateway refuses blocks by this judgment, and
  * the tools explain its refusals with it. It is pure. */
-#ifndef TOOLS_STATUS_AVAILABILITY_H
-#define TOOLS_STATUS_AVAILABILITY_H
+#ifndef TOOLS_STATUS_BLOCKS_AVAILABILITY_H
+#define TOOLS_STATUS_BLOCKS_AVAILABILITY_H
 
 #include "tools/status/cluster_state.h"
 
@@ -29,7 +29,7 @@ struct availability {
 struct availability availability_of(const struct cluster_state *state);
 /* `placement` is the index of a prefix in the state's view. */
 enum outage availability_of_prefix(const struct availability *a, int placement, bool writes);
-/* `owner` is the participant that has a database or service now. The result ignores the receipts. */
+/* `owner` has a database or service now. The result ignores the receipts. */
 enum outage availability_of_owner(const struct availability *a, node_id owner);
 /* Returns why no block can commit in the owner's database, or else OUTAGE_NONE. `receipts` is the
  * gateway's prefix for receipts. */
