@@ -405,6 +405,12 @@ static void fill_reads(struct prng *p, struct msg *m)
             number(p),       status(p),      number(p), number(p), {number32(p), number(p)},
             text_or_null(p), blob_or_null(p)};
         break;
+    case MSG_RELAY:
+        m->relay = (struct msg_relay){(node_id)prng_below(p, NODES_MAX + 1),
+                                      number(p),
+                                      {"app"},
+                                      blob_new(bytes_of_text("body"))};
+        break;
     case MSG_PING:
     case MSG_PONG:
     case MSG_NAME_BOUND:

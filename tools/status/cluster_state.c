@@ -113,6 +113,22 @@ static void node_free(struct node_state *node)
     }
 }
 
+void node_state_clear(struct node_state *node)
+{
+    node_free(node);
+    *node = (struct node_state){.id = node->id,
+                                .role = node->role,
+                                .name = node->name,
+                                .datacenter = node->datacenter,
+                                .why = "not asked"};
+}
+
+void node_state_renew(struct node_state *node, const assent_node *answers, size_t n, size_t index)
+{
+    node_state_clear(node);
+    node_state_parse(node, admin_node_status(answers, n, index));
+}
+
 json_t *node_answer_json(const assent_node *answer)
 {
     json_t *json = json_object();
