@@ -264,12 +264,14 @@ static void note_holders(struct holders *h, char *rows, int database, uint64_t n
         size_t i = 0;
         while (i < h->n && h->holder[i].id != id)
             i++;
-        if (i == h->n && strcmp(rest, "\t0") == 0) {
+        if (i == h->n && strcmp(rest, "\t1") != 0) {
             h->holder = xrealloc(h->holder, (h->n + 1) * sizeof *h->holder);
-            h->holder[h->n++] = (struct holder){id, {now_us, now_us, database}};
+            h->holder[h->n++] = (struct holder){id, {now_us, now_us, database, 0}};
         }
         if (i < h->n)
             h->holder[i].span.end_us = now_us;
+        if (i < h->n && h->holder[i].span.prepared_us == 0 && strcmp(rest, "\t2") == 0)
+            h->holder[i].span.prepared_us = now_us;
     }
 }
 

@@ -164,8 +164,9 @@ const char *server_locks_query(const struct server *s)
                ? "SELECT backend_xid::text, (wait_event_type IS NOT DISTINCT FROM 'Lock')::int "
                  "FROM pg_stat_activity WHERE datname = current_database() AND backend_type = "
                  "'client backend' AND backend_xid IS NOT NULL UNION ALL SELECT transaction::text, "
-                 "0 FROM pg_prepared_xacts WHERE database = current_database()"
-               : "SELECT trx_id, trx_state = 'LOCK WAIT' FROM information_schema.innodb_trx "
+                 "2 FROM pg_prepared_xacts WHERE database = current_database()"
+               : "SELECT trx_id, IF(trx_mysql_thread_id = 0, 2, trx_state = 'LOCK WAIT') "
+                 "FROM information_schema.innodb_trx "
                  "WHERE trx_id > 0 AND (trx_rows_locked > 0 OR trx_rows_modified > 0)";
 }
 

@@ -36,7 +36,7 @@ void server_add_variables(const struct server *s, uint16_t port, struct words *o
 /* Returns a query for the prepared transactions, with a row for each. */
 const char *server_prepared_query(const struct server *s);
 /* Returns a query for the transactions that have locked rows. Each row has an id, a tab, and 1 if
- * the transaction is waiting for a lock. */
+ * the transaction is waiting for a lock, 2 if it is prepared, and otherwise 0. */
 const char *server_locks_query(const struct server *s);
 /* Returns the pause that the server needs between two such queries. */
 uint32_t server_locks_pause_us(const struct server *s);

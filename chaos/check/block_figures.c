@@ -112,7 +112,11 @@ static void measure_period(const struct block_run *run, struct block_period *p)
         const struct lock_span *span = &h->span[i];
         if (span->begin_us < end_us && span->end_us >= p->from_us)
             p->locked_us = MAX(p->locked_us, MIN(span->end_us, end_us) - span->begin_us);
+        if (p->fault != NULL && span->begin_us >= p->from_us && span->prepared_us != 0 &&
+            span->prepared_us < MIN(p->fault->end_us, end_us))
+            p->prepared_us = MAX(p->prepared_us, MIN(span->end_us, end_us) - span->prepared_us);
     }
+    p->took_us = p->fault == NULL ? 0 : p->fault->took_us;
 }
 
 static uint64_t next_fault_us(const struct block_run *run, int after, uint64_t from_us)
@@ -258,13 +262,15 @@ static void judge_period(const struct block_period *p, const uint32_t limit[LIMI
     const uint64_t value[LIMITS] = {[LIMIT_FAILED] = p->failed,
                                     [LIMIT_UNKNOWN] = p->unknown,
                                     [LIMIT_PAUSE] = p->pause_us / 1000,
-                                    [LIMIT_LOCKED] = p->locked_us / 1000};
+                                    [LIMIT_LOCKED] = p->locked_us / 1000,
+[LIMIT_PREPARED] = p->prepared_us / 1000,
+[LIMIT_TOOK] = p->took_us / 1000};
     for (enum limit i = 0; i < LIMIT_ROUND_TRIPS; i++) {
-        const char *unit = i == LIMIT_PAUSE || i == LIMIT_LOCKED ? " ms" : "";
+        const char *unit = limit_is_time(i) ? " ms" : "";
         if (i == LIMIT_LATE || limit[i] == LIMIT_NONE)
             continue;
         t->checked++;
-        if (!has_blocks && i != LIMIT_LOCKED)
+        if (!has_blocks && i < LIMIT_LOCKED)
             t->unknown++;
         else if (value[i] > limit[i])
             writer_format(&t->wrong, "%s: %s is %" PRIu64 "%s, and the limit is %" PRIu32 "%s\n",

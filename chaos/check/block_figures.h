@@ -11,7 +11,7 @@ struct block_period {
     const struct fault *fault; /* It is NULL for the calm period, which comes first. */
     uint64_t from_us, to_us;
     uint64_t committed, failed, unknown, late;
-    uint64_t pause_us, locked_us;
+    uint64_t pause_us, locked_us, prepared_us, took_us;
     char reasons[200]; /* the commonest among the attempts that did not succeed */
 };
 

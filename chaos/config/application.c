@@ -25,6 +25,11 @@ const char *limit_text(enum limit limit)
     return limit_names[limit];
 }
 
+bool limit_is_time(enum limit limit)
+{
+    return limit >= LIMIT_PAUSE && limit <= LIMIT_TOOK;
+}
+
 /* ---- reading ---- */
 
 /* The entry of the file that is being read. */
@@ -162,7 +167,7 @@ static bool parse_limit(enum limit limit, const char *text, uint32_t *out)
         *out = LIMIT_NONE;
         return true;
     }
-    if (limit == LIMIT_PAUSE || limit == LIMIT_LOCKED)
+    if (limit_is_time(limit))
         return duration_parse(text, out) && *out != LIMIT_NONE;
     if (limit == LIMIT_ROUND_TRIPS) {
         bool good = whole > 0 && whole < 6 && part != 1 && part < 5 && text[whole + part] == '\0';
@@ -189,7 +194,7 @@ static bool read_limits(struct entry e, const struct scenario_document_limits *f
         if (!parse_limit(limit, text, &out[limit]))
             return complain(e.c, e.key, e.index, "limits: %s \"%.40s\" must be %s, or none", name,
                             text,
-                            limit == LIMIT_PAUSE || limit == LIMIT_LOCKED ? "a time such as 5s"
+                            limit_is_time(limit) ? "a time such as 5s"
                             : limit == LIMIT_ROUND_TRIPS                  ? "a number such as 4.5"
                                                                           : "a whole number");
     }
@@ -320,7 +325,7 @@ static void write_limits(const uint32_t value[LIMITS], enum limit end, FILE *out
             fprintf(out, "%" PRIu32 ".%03" PRIu32, value[limit] / 1000, value[limit] % 1000);
         else
             fprintf(out, "%" PRIu32 "%s", value[limit],
-                    limit == LIMIT_PAUSE || limit == LIMIT_LOCKED ? "ms" : "");
+                    limit_is_time(limit) ? "ms" : "");
     }
     fputs("}", out);
 }

@@ -106,6 +106,7 @@ struct fault_damage {
 struct fault {
     enum fault_kind kind;
     uint64_t begin_us, end_us; /* of chaos_now_us(); end FAULT_NEVER: has not ended */
+    uint64_t took_us;          /* The duration of an operation, or 0. */
     uint32_t datacenters;      /* mask of those whose nodes or links it concerns */
     char text[160];            /* "pause coordinator-1 (virginia)" */
     /* From begin_us, as result_measure() defines them; FAULT_NEVER: not within the run. */

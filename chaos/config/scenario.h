@@ -79,6 +79,8 @@ struct scenario_load {
     X(LATE, "late")                                                                                \
     X(PAUSE, "pause")                                                                              \
     X(LOCKED, "locked")                                                                            \
+    X(PREPARED, "prepared") \
+    X(TOOK, "took") \
     X(ROUND_TRIPS, "round-trips")
 
 enum limit {
@@ -189,6 +191,7 @@ void scenario_write(const struct scenario *s, FILE *out);
 /* Writes the names of a mask of datacenters as a list. */
 void scenario_write_datacenters(const struct scenario *s, uint32_t datacenters, FILE *out);
 const char *limit_text(enum limit limit);
+bool limit_is_time(enum limit limit);
 /* Returns whether a database stores the ids of the application's attempts. */
 bool scenario_has_ids(const struct scenario *s);
 const char *load_text(enum load_kind kind);

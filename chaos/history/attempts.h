@@ -29,6 +29,7 @@ struct attempt {
 struct lock_span {
     uint64_t begin_us, end_us;
     int database;
+    uint64_t prepared_us; /* When it was first seen prepared, or 0. */
 };
 
 /* The ids in one database, as attempt_id_normalize() leaves them. */

@@ -187,7 +187,11 @@ static bool resume(struct nemesis *n, struct active *a, bool is_first)
 static bool note_time(struct nemesis *n, struct active *a, bool is_first)
 {
     (void)is_first;
-    nemesis_say(n, a, ": took %.1f s", (double)(chaos_now_us() - a->begin_us) / 1e6);
+    const uint64_t took_us = chaos_now_us() - a->begin_us;
+    nemesis_say(n, a, ": took %.1f s", (double)took_us / 1e6);
+    pthread_mutex_lock(&n->mutex);
+    n->log[a->entry].took_us = took_us;
+    pthread_mutex_unlock(&n->mutex);
     return true;
 }
 

@@ -87,12 +87,12 @@ static json_t *known(bool is_known, uint64_t value)
 static json_t *period_json(const struct result *r, const struct block_period *p)
 {
     const bool has = r->figures.has_blocks;
-    return json_pack("{s:o, s:I, s:o, s:o, s:o, s:o, s:o, s:I, s:o}", "fault",
+    return json_pack("{s:o, s:I, s:o, s:o, s:o, s:o, s:o, s:I, s:I, s:I, s:o}", "fault",
                      report_json_text(block_period_name(p)), "begin_us",
                      (json_int_t)(p->from_us - r->begin_us), "committed", known(has, p->committed),
                      "failed", known(has, p->failed), "unknown", known(has, p->unknown), "late",
                      known(scenario_has_ids(r->scenario), p->late), "pause_us",
-                     known(has, p->pause_us), "locked_us", (json_int_t)p->locked_us, "reasons",
+                     known(has, p->pause_us), "locked_us", (json_int_t)p->locked_us, "prepared_us", (json_int_t)p->prepared_us, "took_us", (json_int_t)p->took_us, "reasons",
                      report_json_text(p->reasons));
 }
 

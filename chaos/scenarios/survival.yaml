@@ -30,5 +30,5 @@ faults:
   - {kind: cut-link, at: 74s, for: 8s, target: dc1-c, peer: dc2-c}
   - {kind: pause, at: 84s, for: 8s, target: dc1-gateway}
   - {kind: rolling-restart, at: 96s, for: 15s}
-  - {kind: drain, at: 115s, for: 1s, target: ledger, limits: {failed: none}}
-  - {kind: no-quorum, at: 123s, for: 6s, limits: {failed: none, unknown: none}}
+  - {kind: drain, at: 115s, for: 1s, target: ledger, limits: {failed: none, took: 3s}}
+  - {kind: no-quorum, at: 123s, for: 6s, limits: {failed: none, unknown: none, prepared: 1s}}

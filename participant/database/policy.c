@@ -58,6 +58,7 @@ struct policy {
     uint64_t mark; /* Each new connection checks that the server has at least this restore mark. */
     struct mark_rows mark_rows;
     bool behind;    /* The server has a lower mark, so only scans reach it. */
+    bool sound;     /* The last inspection was of this server, and has found nothing missing. */
     int inspect_in; /* The number of scans until the next inspection. */
     struct facts facts;
     struct writer notices; /* Those of the last inspection, which every scan reports. */
@@ -401,7 +402,8 @@ bool policy_assign(struct policy *p, struct assignment *out)
     if (m->runs_batch)
         p->batch_began_us = p->now_us;
     if (out->job != NULL && out->job->kind == JOB_SCAN)
-        out->inspects = p->inspect_in == 0 || --p->inspect_in == 0;
+        out->inspects = !p->sound || (!job_scan(out->job)->urgent &&
+                                      (p->inspect_in == 0 || --p->inspect_in == 0));
     return true;
 }
 
@@ -420,7 +422,8 @@ static void take_facts(struct policy *p, struct job *job, struct facts *facts)
     writer_free(&p->facts.unsafe);
     p->facts = *facts;
     *facts = (struct facts){0};
-    p->inspect_in = scan->problems.len == 0 ? INSPECT_EVERY : 0;
+    p->sound = scan->problems.len == 0;
+    p->inspect_in = INSPECT_EVERY;
 }
 
 /* An eighth of the server's connections stays free. Other participants may be growing too, so the
@@ -443,6 +446,8 @@ static void take_room(struct policy *p, struct server_room *room)
 
 void policy_scanned(struct policy *p, struct job *scan, struct facts *facts)
 {
+    if (job_scan(scan)->abandoned)
+        return;
     take_facts(p, scan, facts);
     if (job_scan(scan)->mark != NULL && scan->status == ASSENT_OK) {
         p->behind = job_scan(scan)->mark->behind;
@@ -454,7 +459,7 @@ void policy_scanned(struct policy *p, struct job *scan, struct facts *facts)
 
 void policy_moved(struct policy *p)
 {
-    p->inspect_in = 0;
+    p->sound = false;
     p->refused_until_us = 0;
 }
 

@@ -2,6 +2,17 @@
 
 #include <sys/param.h>
 
+struct writer restore_mark_query(const struct connection *c, const struct sql_name *owners,
+                                 uint32_t n)
+{
+    struct writer text = {0};
+    for (uint32_t i = 0; i < n; i++)
+        writer_format(&text, "%s (SELECT name FROM %s WHERE entry = '%s" SERVER_MARK_ENTRY "')",
+                      i == 0 ? "SELECT" : ",", c->setup->journal.text, owners[i].text);
+    writer_u8(&text, 0);
+    return text;
+}
+
 static bool is_named_for(const char *name, struct sql_name participant)
 {
     const size_t len = strlen(participant.text);
@@ -35,7 +46,7 @@ static void take_step(const struct server *server, struct connection *c, struct 
                       struct job *job)
 {
     if (work->step >= POINT_INSPECT)
-        work->found = server->read_mark(c, &work->owner, job);
+        server->read_marks(c, &work->owner, 1, &work->found, job);
     if (work->step == POINT_INSPECT && work->found == work->wanted && server->check_gtids != NULL)
         server->check_gtids(c, writer_view(&work->position), job);
     if (work->step == POINT_POSITION)
@@ -57,10 +68,14 @@ static void take_step(const struct server *server, struct connection *c, struct 
 static void read_marks(const struct server *server, struct connection *c, struct mark_work *work,
                        struct job *job)
 {
-    uint64_t greatest = server->read_mark(c, &c->setup->participant, job);
+    struct sql_name owners[SQL_STANDBYS_MAX + 2] = {c->setup->participant};
+    uint64_t marks[SQL_STANDBYS_MAX + 2];
+    for (uint32_t i = 0; i < work->others.n; i++)
+        owners[i + 1] = sql_name_of(c->setup->cluster, work->others.node[i], NULL);
+    server->read_marks(c, owners, work->others.n + 1, marks, job);
+    uint64_t greatest = marks[0];
     for (uint32_t i = 0; i < work->others.n && job->status == ASSENT_OK; i++) {
-        const struct sql_name other = sql_name_of(c->setup->cluster, work->others.node[i], NULL);
-        const uint64_t mark = server->read_mark(c, &other, job);
+        const uint64_t mark = marks[i + 1];
         greatest = MAX(greatest, mark);
         if (mark > work->known) {
             work->known = mark;

@@ -7,5 +7,8 @@
 /* Carries out a scan's `mark`, which may be NULL, and blocks. Returns false if the job has failed
  * or the server is behind; the caller must then not write to it. */
 bool restore_mark_check(const struct server *server, struct connection *c, struct job *job);
+/* Returns a statement, as a string that the caller frees, which has a column for each mark. */
+struct writer restore_mark_query(const struct connection *c, const struct sql_name *owners,
+                                 uint32_t n);
 
 #endif

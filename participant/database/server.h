@@ -114,8 +114,10 @@ struct server {
     void (*inspect)(struct connection *c, struct job *job, struct facts *out);
     /* Stores the token in the journal. Returns false if that is not possible. */
     bool (*mark)(struct connection *c, const char *token);
-    /* Returns the mark in the journal under this participant's prefix, or 0 if there is none. */
-    uint64_t (*read_mark)(struct connection *c, const struct sql_name *owner, struct job *job);
+    /* Reads the journal's marks under the prefixes of `n` participants, in one round trip. A missing
+     * mark is 0. */
+    void (*read_marks)(struct connection *c, const struct sql_name *owners, uint32_t n,
+                       uint64_t *marks, struct job *job);
     /* Makes the mark as durable as a commit. */
     void (*write_mark)(struct connection *c, uint64_t mark, struct job *job);
     /* Appends the position of the server's log, as in struct point_report. Returns the server's

@@ -26,6 +26,7 @@
 #include "participant/database/adapter/state/journal.h"
 #include "participant/database/adapter/state/log_batch.h"
 #include "participant/database/adapter/state/ownership.h"
+#include "participant/database/adapter/state/scan_schedule.h"
 #include "participant/database/adapter/state/transaction.h"
 
 #define DECLARE(name)  extern const struct module name##_module;
@@ -213,7 +214,9 @@ static void on_job(struct adapter *a, struct job *job)
     struct piece *piece = transactions_piece(a, &job->name);
     a->ops->job_ended(a, job);
     ownership_job_ended(a, job);
-    if (job->kind == JOB_SCAN) {
+    if (job->kind == JOB_SCAN && job_scan(job)->abandoned) {
+        scan_schedule_discard(a);
+    } else if (job->kind == JOB_SCAN) {
         recovery_scan_ended(a, job);
     } else if (job->kind == JOB_LOOKUP && !job->branch) {
         on_id_result(a, idempotency_job_ended(a, job));

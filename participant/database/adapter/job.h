@@ -133,6 +133,8 @@ struct scan_job {
     struct mark_work *mark;
     struct witness *witness;
     uint32_t witnesses;
+    bool urgent;    /* Transactions wait for it, so it leaves out what a later scan can do. */
+    bool abandoned; /* A later scan has replaced it, so its results count for nothing. */
 
     uint32_t listed; /* The number of prepared transactions in the server. */
     struct found *found;

@@ -20,7 +20,7 @@ int main(int argc, char **argv)
         .begin_session = maria_begin_session,
         .inspect = maria_inspect,
         .mark = maria_mark,
-        .read_mark = maria_read_mark,
+        .read_marks = maria_read_marks,
         .write_mark = maria_write_mark,
         .position = maria_position,
         .check_gtids = maria_check_gtids,

@@ -3,12 +3,17 @@
 #include <mysqld_error.h>
 
 #include "participant/database/mariadb/session.h"
+#include "participant/database/restore_mark.h"
 
-uint64_t maria_read_mark(struct connection *c, const struct sql_name *owner, struct job *job)
+void maria_read_marks(struct connection *c, const struct sql_name *owners, uint32_t n, uint64_t *marks, struct job *job)
 {
-    return maria_number(maria_query(maria_of(c), job,
-                                    "SELECT name FROM %s WHERE entry = '%s" SERVER_MARK_ENTRY "'",
-                                    c->setup->journal.text, owner->text));
+    struct writer text = restore_mark_query(c, owners, n);
+    MYSQL_RES *rows = maria_query(maria_of(c), job, "%s", (const char *)text.data);
+    MYSQL_ROW row = rows == NULL ? NULL : mysql_fetch_row(rows);
+    for (uint32_t i = 0; i < n; i++)
+        marks[i] = row == NULL || row[i] == NULL ? 0 : strtoull(row[i], NULL, 10);
+    mysql_free_result(rows);
+    writer_free(&text);
 }
 
 void maria_write_mark(struct connection *c, uint64_t mark, struct job *job)

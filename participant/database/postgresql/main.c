@@ -20,7 +20,7 @@ int main(int argc, char **argv)
         .begin_session = pg_begin_session,
         .inspect = pg_inspect,
         .mark = pg_mark,
-        .read_mark = pg_read_mark,
+        .read_marks = pg_read_marks,
         .write_mark = pg_write_mark,
         .position = pg_position,
         .discard = pg_finish_as_owner,

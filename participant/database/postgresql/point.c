@@ -3,16 +3,16 @@
 #include <stdio.h>
 
 #include "participant/database/postgresql/session.h"
+#include "participant/database/restore_mark.h"
 
-uint64_t pg_read_mark(struct connection *c, const struct sql_name *owner, struct job *job)
+void pg_read_marks(struct connection *c, const struct sql_name *owners, uint32_t n, uint64_t *marks, struct job *job)
 {
-    char text[QUERY_BYTES];
-    snprintf(text, sizeof text, "SELECT name FROM %s WHERE entry = '%s" SERVER_MARK_ENTRY "'",
-             c->setup->journal.text, owner->text);
-    PGresult *found = pg_query(pg_of(c), job, text, NULL);
-    const uint64_t mark = PQntuples(found) == 1 ? strtoull(PQgetvalue(found, 0, 0), NULL, 10) : 0;
+    struct writer text = restore_mark_query(c, owners, n);
+    PGresult *found = pg_query(pg_of(c), job, (const char *)text.data, NULL);
+    for (int i = 0; i < (int)n; i++)
+        marks[i] = PQntuples(found) == 1 ? strtoull(PQgetvalue(found, 0, i), NULL, 10) : 0;
     PQclear(found);
-    return mark;
+    writer_free(&text);
 }
 
 void pg_write_mark(struct connection *c, uint64_t mark, struct job *job)

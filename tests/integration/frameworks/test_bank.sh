@@ -19,7 +19,7 @@ mapfile -t faults < <(sed -nE '/^  - \{kind/ { s/, limits: \{[^}]*\}//; s/at: \w
 {
     sed -E "/^(limits|faults):/,\$d; s/^duration:.*/duration: 30s\ncalm: 3s/
         s|bank/bank|'$SHIPPED/bank/bank'|; s|regions.csv|$SHIPPED/&|" "$SHIPPED/application.yaml"
-    printf 'limits: {late: none}\nfaults:\n'
+    echo 'faults:'
     for i in 0 1 2; do
         echo "${faults[(SAMPLE / 4 + 4 * i) % ${#faults[@]}]/TIMES/at: $((7 * i))s, for: 4s}"
     done

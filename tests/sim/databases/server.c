@@ -337,12 +337,14 @@ static struct server_model *server_of(struct connection *c)
     return ((struct session *)c)->server;
 }
 
-static uint64_t read_mark(struct connection *c, const struct sql_name *owner, struct job *job)
+static void read_marks(struct connection *c, const struct sql_name *owners, uint32_t n, uint64_t *marks, struct job *job)
 {
-    const char *mark =
-        server_journal(server_of(c), row_of(owner->text, SERVER_MARK_ENTRY, "").entry);
     (void)job;
-    return mark == NULL ? 0 : strtoull(mark, NULL, 10);
+    for (uint32_t i = 0; i < n; i++) {
+        const char *mark =
+            server_journal(server_of(c), row_of(owners[i].text, SERVER_MARK_ENTRY, "").entry);
+        marks[i] = mark == NULL ? 0 : strtoull(mark, NULL, 10);
+    }
 }
 
 static void write_mark(struct connection *c, uint64_t mark, struct job *job)
@@ -409,7 +411,7 @@ static void prune(struct server_model *s, struct job *job)
 
 static void scan_server(struct server_model *s, node_id node, struct job *job)
 {
-    static const struct server driver = {.read_mark = read_mark,
+    static const struct server driver = {.read_marks = read_marks,
                                          .write_mark = write_mark,
                                          .position = read_position,
                                          .scan = list_prepared,

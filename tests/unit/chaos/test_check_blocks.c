@@ -219,8 +219,8 @@ static void a_fault_is_charged_until_the_next_one_begins(void **state)
     print(f, 5000, "attempt e committed");
     print(f, 6500, "attempt f committed")->late_in = 2;
     f->h.span = xcalloc(f->h.spans = 2, sizeof *f->h.span);
-    f->h.span[0] = (struct lock_span){950 * MS, 4950 * MS, SHOP};
-    f->h.span[1] = (struct lock_span){9900 * MS, 30000 * MS, SHOP};
+    f->h.span[0] = (struct lock_span){950 * MS, 4950 * MS, SHOP, 0};
+    f->h.span[1] = (struct lock_span){9900 * MS, 30000 * MS, SHOP, 0};
     judge(f, NULL);
     const struct block_period *p = f->figures.period;
     assert_int_equal(p[0].committed, 1);
@@ -253,15 +253,18 @@ static void the_pause_is_that_of_the_worst_instance_that_was_left_running(void *
 
 static void each_limit_holds_at_its_figure_and_fails_below_it(void **state)
 {
-    static const uint32_t figure[LIMITS] = {1, 1, 1, 7000, 300, 4000};
+    static const uint32_t figure[LIMITS] = {1, 1, 1, 7000, 300, 200, 600, 4000};
     struct fixture *f = *state;
     one_success(f);
     strike(f, 1000, 2000);
     print(f, 1100, "attempt a failed");
     print(f, 1200, "attempt b unknown");
     print(f, 3000, "attempt good committed 9000")->late_in = 1;
-    f->h.span = xcalloc(f->h.spans = 1, sizeof *f->h.span);
-    f->h.span[0] = (struct lock_span){1100 * MS, 1400 * MS, LEDGER};
+    f->h.span = xcalloc(f->h.spans = 3, sizeof *f->h.span);
+    f->h.span[0] = (struct lock_span){1100 * MS, 1400 * MS, LEDGER, 1200 * MS};
+    f->h.span[1] = (struct lock_span){990 * MS, 1280 * MS, LEDGER, 1010 * MS};
+    f->h.span[2] = (struct lock_span){1990 * MS, 2280 * MS, LEDGER, 2010 * MS};
+    f->fault[0].took_us = 600 * MS;
     f->limit[LIMIT_LATE] = 1;
     for (enum limit i = 0; i < LIMITS; i++) {
         uint32_t *limit = i == LIMIT_ROUND_TRIPS ? &f->s.limit[i] : &f->limit[i];

@@ -294,6 +294,42 @@ static int every_tenth_scan_inspects_and_all_report_the_notices(void)
     return 0;
 }
 
+static int an_urgent_scan_inspects_only_a_server_that_lacks_something(void)
+{
+    open_range(0, 1);
+    for (int i = 0; i <= 21; i++) {
+        struct job *scan = submit(JOB_SCAN);
+        job_scan(scan)->urgent = true;
+        EXPECT(assign() == 1 && last.inspects == (i <= 1));
+        if (i == 0)
+            job_problem(scan, "a missing privilege");
+        policy_scanned(p, scan, last.inspects ? &(struct facts){0} : NULL);
+        EXPECT(end(0));
+    }
+    return 0;
+}
+
+static int an_abandoned_scan_changes_nothing(void)
+{
+    struct job *scan = make(JOB_SCAN);
+    job_scan(scan)->abandoned = job_scan(scan)->mark->behind = true;
+    open_range(0, 1);
+    policy_scanned(p, scan, NULL);
+    submit(JOB_COMMIT);
+    EXPECT(assign() == 1 && last.finish != NULL);
+    return 0;
+}
+
+static int a_rollback_uses_only_a_connection_from_the_time_of_its_lease(void)
+{
+    open_range(0, 3);
+    struct job *leased = submit(JOB_ROLLBACK), *unleased = submit(JOB_ROLLBACK);
+    job_finish(leased)->opened_before_us = job_finish(unleased)->opened_before_us = 2;
+    EXPECT(assign() == 1 && last.index == 0 && last.finish == leased);
+    EXPECT(leased->status == ASSENT_OK && unleased->status == ASSENT_UNREACHABLE);
+    return 0;
+}
+
 static int an_inspection_restricts_statements(void)
 {
     struct facts facts = {.refuses_groups = true, .without_journal = true};
@@ -372,6 +408,9 @@ static struct rule {
     RULE(only_scans_reach_a_restored_server),
     RULE(scans_keep_four_connections_of_a_candidate_warm),
     RULE(every_tenth_scan_inspects_and_all_report_the_notices),
+    RULE(an_urgent_scan_inspects_only_a_server_that_lacks_something),
+    RULE(an_abandoned_scan_changes_nothing),
+    RULE(a_rollback_uses_only_a_connection_from_the_time_of_its_lease),
     RULE(an_inspection_restricts_statements),
     RULE(chores_reopen_close_and_cut_connections),
     RULE(only_a_waiting_job_is_cancelled),

@@ -243,8 +243,8 @@ bool lost_commits_check_is_due(const struct adapter *a)
 void lost_commits_scan_begins(struct adapter *a, struct job *scan)
 {
     struct lost_commits *all = a->lost_commits;
-    all->checking = all->connection;
-    if (all->n == 0 ||
+    all->checking = job_scan(scan)->urgent ? all->checked : all->connection;
+    if (all->n == 0 || job_scan(scan)->urgent ||
         !(lost_commits_check_is_due(a) || (all->n > 1 && all->scans % CHECK_EVERY == 0)))
         return;
     job_scan(scan)->witnesses = all->n;

@@ -34,6 +34,7 @@ void recovery_scan_begin(struct adapter *a)
         journal_prune(a, scan, lost_commits_needed_ms(a));
         scan->page = idempotency_next_page(a);
     }
+    scan->urgent = ownership_is_taking_over(a) && successor_waits(a);
     scan->room.wanted = !ownership_is_taking_over(a);
     standby_health_scan_begins(a, job);
     lost_commits_scan_begins(a, job);

@@ -54,6 +54,7 @@ void successor_begin_term(struct adapter *a)
     a->successor->term = ownership_get(a).term;
     a->successor->waits = true;
     a->successor->late = a->successor->sent_late = false;
+    scan_schedule_abandon(a); /* It began too early, and an inspection takes many round trips. */
     scan_schedule_in(a, 0);
 }
 

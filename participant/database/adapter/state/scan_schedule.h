@@ -10,6 +10,10 @@
 void scan_schedule_in(struct adapter *a, uint64_t delay_us);
 /* Takes over a scan, and submits it. */
 void scan_schedule_submit(struct adapter *a, struct job *scan);
+/* Lets the next scan begin beside the running one, unless an abandoned scan is still running. */
+void scan_schedule_abandon(struct adapter *a);
+/* Frees the abandoned scan, which has ended. */
+void scan_schedule_discard(struct adapter *a);
 /* Makes the running scan the last one. */
 void scan_schedule_ended(struct adapter *a);
 bool scan_schedule_is_running(const struct adapter *a);
