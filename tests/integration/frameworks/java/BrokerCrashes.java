@@ -56,7 +56,7 @@ final class BrokerCrashes {
                 new CountDownLatch(1).await();
             });
             new Thread(() -> Checks.check(id + " halts", () -> {
-                attempt(id, decided ? Bank.PATIENT : Duration.ofSeconds(3), halt);
+                attempt(id, decided ? Bank.PATIENT : Relay.SHORT_FOR_PARTICIPANTS, halt);
                 throw new AssertionError("the transaction ended");
             })).start();
             halted.acquire();

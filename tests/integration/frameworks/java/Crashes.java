@@ -18,7 +18,7 @@ import java.util.concurrent.atomic.AtomicInteger;
  * checks afterwards that the databases and the keys agree.
  */
 final class Crashes {
-    private static final Duration SHORT = Duration.ofSeconds(3);
+    private static final Duration SHORT = Relay.SHORT_FOR_PARTICIPANTS;
 
     private final Relay relay = new Relay(Bank.GATEWAY);
     private final Map<String, Bank.Hook> hooks = new ConcurrentHashMap<>();
@@ -68,8 +68,7 @@ final class Crashes {
             }
         };
         hooks.put(id, hook);
-        Bank bank = new Bank(AssentClient.builder(relay.url + "/" + id).timeout(Duration.ofHours(1)).build(),
-                Duration.ofHours(1));
+        Bank bank = new Bank(AssentClient.builder(relay.url + "/" + id).timeout(Duration.ofHours(1)).build(), SHORT);
         bank.manager.setOverlapThreshold(Duration.ZERO);
         bank.background = hook;
         new Thread(() -> Checks.check(id + " halts", () -> {
@@ -118,7 +117,6 @@ final class Crashes {
             })).start();
             halted.acquire();
         }
-        crashes.relay.within = SHORT.toSeconds() + "s";
         List<String> moments = List.of("before", "after");
         int overlaps = 8;
         for (int i = 0; i < overlaps; i++) {

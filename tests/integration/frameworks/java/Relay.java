@@ -8,6 +8,7 @@ import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.concurrent.Executors;
 import java.util.function.UnaryOperator;
 
@@ -18,6 +19,11 @@ final class Relay {
         int at(String step, String path) throws Exception;
     }
 
+    /**
+     * The participants get three seconds in place of this branch timeout. A client that knew the short one would repeat
+     * a request that a hook has halted.
+     */
+    static final Duration SHORT_FOR_PARTICIPANTS = Duration.ofHours(2);
     static final Hook NONE = (step, path) -> 0;
 
     volatile Hook hook = NONE;
@@ -56,6 +62,7 @@ final class Relay {
         byte[] request = exchange.getRequestBody().readAllBytes();
         byte[] answer = body.getBytes();
         lastRequest = new String(request, StandardCharsets.UTF_8);
+        path = path.replace("within=" + SHORT_FOR_PARTICIPANTS.toMillis() + "ms", "within=3s");
         if (within != null) {
             path = path.replaceAll("within=.*", "within=" + within);
         }

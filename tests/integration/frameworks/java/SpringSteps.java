@@ -59,7 +59,8 @@ final class SpringSteps {
         };
         context = new SpringApplicationBuilder(Application.class)
                 .initializers(application -> application.getBeanFactory().addBeanPostProcessor(observer))
-                .run(SpringChecks.with(options, "--assent.url=" + steps.relay.url, "--assent.branch-timeout=3s",
+                .run(SpringChecks.with(options, "--assent.url=" + steps.relay.url,
+                        "--assent.branch-timeout=" + Relay.SHORT_FOR_PARTICIPANTS,
                         "--shop.jdbc-url=" + Bank.POOLS.get(second).getJdbcUrl(),
                         "--assent.data-sources.shopDataSource=" + second));
         manager = context.getBean(AssentTransactionManager.class);
