@@ -7,6 +7,7 @@
 
 #define REASONS_MAX   32
 #define REASONS_SHOWN 3
+#define OPEN_BLOCK_US 1000000u /* A block may take this long to reach its last database. */
 
 const char *block_period_name(const struct block_period *p)
 {
@@ -112,7 +113,7 @@ static void measure_period(const struct block_run *run, struct block_period *p)
         const struct lock_span *span = &h->span[i];
         if (span->begin_us < end_us && span->end_us >= p->from_us)
             p->locked_us = MAX(p->locked_us, MIN(span->end_us, end_us) - span->begin_us);
-        if (p->fault != NULL && span->begin_us >= p->from_us && span->prepared_us != 0 &&
+        if (p->fault != NULL && span->begin_us >= p->from_us + OPEN_BLOCK_US && span->prepared_us != 0 &&
             span->prepared_us < MIN(p->fault->end_us, end_us))
             p->prepared_us = MAX(p->prepared_us, MIN(span->end_us, end_us) - span->prepared_us);
     }

@@ -256,14 +256,14 @@ static void each_limit_holds_at_its_figure_and_fails_below_it(void **state)
     static const uint32_t figure[LIMITS] = {1, 1, 1, 7000, 300, 200, 600, 4000};
     struct fixture *f = *state;
     one_success(f);
-    strike(f, 1000, 2000);
+    strike(f, 1000, 3000);
     print(f, 1100, "attempt a failed");
     print(f, 1200, "attempt b unknown");
     print(f, 3000, "attempt good committed 9000")->late_in = 1;
     f->h.span = xcalloc(f->h.spans = 3, sizeof *f->h.span);
-    f->h.span[0] = (struct lock_span){1100 * MS, 1400 * MS, LEDGER, 1200 * MS};
-    f->h.span[1] = (struct lock_span){990 * MS, 1280 * MS, LEDGER, 1010 * MS};
-    f->h.span[2] = (struct lock_span){1990 * MS, 2280 * MS, LEDGER, 2010 * MS};
+    f->h.span[0] = (struct lock_span){2100 * MS, 2400 * MS, LEDGER, 2200 * MS};
+    f->h.span[1] = (struct lock_span){1990 * MS, 2280 * MS, LEDGER, 2010 * MS};
+    f->h.span[2] = (struct lock_span){2990 * MS, 3280 * MS, LEDGER, 3010 * MS};
     f->fault[0].took_us = 600 * MS;
     f->limit[LIMIT_LATE] = 1;
     for (enum limit i = 0; i < LIMITS; i++) {
