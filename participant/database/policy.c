@@ -12,9 +12,10 @@
 #define IDLE_US    10000000u
 #define REFUSED_US 5000000u
 #define GREET_US   20000000u
-/* A database's candidates keep this many open. Opening one takes up to 15 round trips, during which
- * a new owner's work would wait behind its scans. */
-#define WARM_CONNECTIONS 4u
+/* A database's candidates keep connections open, because opening one takes up to 15 round trips. A
+ * new owner inherits the prepared transactions, so it keeps one for every two of those. */
+#define WARM_CONNECTIONS_MIN 4u
+#define WARM_CONNECTIONS_MAX 24u
 /* A connection costs the server far more than a rollback does. */
 #define CLEANUPS_PER_OPENING 8u
 /* More groups at a time would only slow each other down, until all of them run out of time. */
@@ -54,6 +55,7 @@ struct policy {
 
     uint32_t allowed; /* The server has room for this many connections of the pool. */
     uint32_t granted; /* It had this many when the server last refused one, or 0. It then rises. */
+    uint32_t warm; /* The load has recently called for this many warm connections. */
     uint64_t refused_until_us; /* Until then, the pool does not ask for additional connections. */
     uint64_t mark; /* Each new connection checks that the server has at least this restore mark. */
     struct mark_rows mark_rows;
@@ -282,7 +284,7 @@ static bool batch_may_begin(const struct policy *p)
 
 static uint32_t warm_connections(const struct policy *p)
 {
-    return p->mark_rows.n > 0 ? WARM_CONNECTIONS : 0;
+    return p->mark_rows.n > 0 ? MAX(MIN(p->warm, p->allowed / 2), WARM_CONNECTIONS_MIN) : 0;
 }
 
 /* Scans use the warm connections in turn, which keeps them open and tested. */
@@ -449,6 +451,7 @@ void policy_scanned(struct policy *p, struct job *scan, struct facts *facts)
     if (job_scan(scan)->abandoned)
         return;
     take_facts(p, scan, facts);
+    p->warm = MAX(MIN(job_scan(scan)->listed / 2, WARM_CONNECTIONS_MAX), MAX(p->warm, 1) - 1);
     if (job_scan(scan)->mark != NULL && scan->status == ASSENT_OK) {
         p->behind = job_scan(scan)->mark->behind;
         p->mark = job_scan(scan)->mark->known;

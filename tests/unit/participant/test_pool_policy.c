@@ -277,6 +277,21 @@ static int scans_keep_four_connections_of_a_candidate_warm(void)
     return 0;
 }
 
+static int a_candidate_warms_connections_for_the_prepared_transactions(void)
+{
+    struct job *scan = make(JOB_SCAN);
+    job_scan(scan)->mark->others.n = 1;
+    open_range(0, 4);
+    policy_submit(p, scan);
+    EXPECT(assign() == 1 && end(last.index) && open_wanted() == 0);
+    job_scan(scan)->listed = 20;
+    policy_scanned(p, scan, NULL);
+    job_scan(scan)->listed = 0;
+    policy_scanned(p, scan, NULL);
+    EXPECT(open_wanted() == 5);
+    return 0;
+}
+
 static int every_tenth_scan_inspects_and_all_report_the_notices(void)
 {
     open_range(0, 1);
@@ -407,6 +422,7 @@ static struct rule {
     RULE(the_pool_shrinks_when_the_server_fills),
     RULE(only_scans_reach_a_restored_server),
     RULE(scans_keep_four_connections_of_a_candidate_warm),
+    RULE(a_candidate_warms_connections_for_the_prepared_transactions),
     RULE(every_tenth_scan_inspects_and_all_report_the_notices),
     RULE(an_urgent_scan_inspects_only_a_server_that_lacks_something),
     RULE(an_abandoned_scan_changes_nothing),
