@@ -14,6 +14,7 @@ struct database_node {
     struct adapter *adapter;
     struct recorder *recorder;
     uint64_t now_us, sample_us; /* The second is 0 unless a call of sample() is pending. */
+    bool stopped; /* The core refuses new transactions. */
 };
 
 /* The node whose role was called last. A daemon has only one, but the simulator has several. */
@@ -201,17 +202,27 @@ static uint64_t deadline(void *arg)
     return own < core ? own : core;
 }
 
+/* An owner keeps working until its standby has taken over, which shortens the pause. */
+static bool has_stopped(void *arg)
+{
+    if (!node->stopped && adapter_has_handed_over(node->adapter)) {
+        node->stopped = true;
+        node->participant.stop(arg);
+    }
+    return node->stopped;
+}
+
 static void stop(void *arg)
 {
     enter(arg);
-    node->participant.stop(arg);
     adapter_stop(node->adapter);
+    has_stopped(arg);
 }
 
 static bool idle(void *arg)
 {
     enter(arg);
-    return node->participant.idle(arg) && adapter_has_handed_over(node->adapter);
+    return has_stopped(arg) && node->participant.idle(arg);
 }
 
 static void status(void *arg, uint64_t now_us, struct writer *text)
