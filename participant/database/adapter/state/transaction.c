@@ -121,8 +121,8 @@ void transaction_free(struct transaction *t)
 
 void transaction_note_abort(struct transaction *t, assent_status reason)
 {
-    /* A coordinator that has learned of the abort from another one may not know its reason. */
-    t->is_final |= reason != ASSENT_OK && !sql_abort_releases(reason);
+    /* A coordinator may not know the reason, or may have forgotten the transaction already. */
+    t->is_final |= reason != ASSENT_OK && reason != ASSENT_EXPIRED && !sql_abort_releases(reason);
     if (MUTANT(TEMPORARY_ABORT_ROLLS_BACK))
         t->is_final = true;
 }
