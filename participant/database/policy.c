@@ -16,8 +16,8 @@
  * new owner inherits the prepared transactions, so it keeps one for every two of those. */
 #define WARM_CONNECTIONS_MIN 4u
 #define WARM_CONNECTIONS_MAX 24u
-/* A connection costs the server far more than a rollback does. */
-#define CLEANUPS_PER_OPENING 8u
+/* A connection costs the server far more than a commit or a rollback does. */
+#define DECISIONS_PER_OPENING 8u
 /* More groups at a time would only slow each other down, until all of them run out of time. */
 #define GROUPS_MAX        16u
 #define BATCH_PATIENCE_US 20000u
@@ -472,8 +472,8 @@ void policy_moved(struct policy *p)
 bool policy_wants_connection(const struct policy *p, uint32_t *index)
 {
     const uint32_t open = open_connections(p);
-    uint32_t wanted = p->queued[SCANS] + batch_may_begin(p) + p->queued[FINISHES] +
-                      howmany(p->queued[CLEANUPS], CLEANUPS_PER_OPENING) + room_for_statements(p);
+    uint32_t wanted = p->queued[SCANS] + batch_may_begin(p) + room_for_statements(p) +
+                      howmany(p->queued[FINISHES] + p->queued[CLEANUPS], DECISIONS_PER_OPENING);
     if (open > 0 && open < warm_connections(p))
         wanted = MAX(wanted, warm_connections(p) - open);
     wanted = MIN(wanted, p->allowed - MIN(open, p->allowed));
