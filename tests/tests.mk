@@ -48,6 +48,8 @@ $(BUILD)/tests/unit/tools/test_command_zipf: $(BUILD)/tools/cli/bulk/zipf.o
 $(BUILD)/tests/unit/lib/test_verdict: $(BUILD)/planted/lib/cluster/verdict.o
 $(BUILD)/tests/unit/lib/test_relay: $(addprefix $(BUILD)/planted/,lib/wire/relay.o clients/c/request/bypass.o)
 $(BUILD)/tests/unit/participant/test_pool_policy: $(BUILD)/planted/participant/database/policy.o
+$(BUILD)/tests/unit/participant/test_ownership: $(addprefix $(BUILD)/planted/participant/database/adapter/state/,ownership.o transaction.o)
+$(BUILD)/tests/unit/participant/test_ownership: private LDFLAGS += $(foreach f,participant_map point_lease_end_us,-Xlinker --wrap=$f -Xlinker --defsym=__wrap_$f=fake_$f)
 # cmocka 2 deprecates assertions whose replacements cmocka 1 does not have.
 $(BUILD)/tests/%.o: ALL_CFLAGS += $(call pkg-cflags,cmocka) -Wno-deprecated-declarations
 # Optimizing the code of the unit tests takes longer than it saves. Without optimization, GCC takes a sanitizer's own

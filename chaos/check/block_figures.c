@@ -113,8 +113,8 @@ static void measure_period(const struct block_run *run, struct block_period *p)
         const struct lock_span *span = &h->span[i];
         if (span->begin_us < end_us && span->end_us >= p->from_us)
             p->locked_us = MAX(p->locked_us, MIN(span->end_us, end_us) - span->begin_us);
-        if (p->fault != NULL && span->begin_us >= p->from_us + OPEN_BLOCK_US && span->prepared_us != 0 &&
-            span->prepared_us < MIN(p->fault->end_us, end_us))
+        if (p->fault != NULL && span->begin_us >= p->from_us + OPEN_BLOCK_US &&
+            span->prepared_us != 0 && span->prepared_us < MIN(p->fault->end_us, end_us))
             p->prepared_us = MAX(p->prepared_us, MIN(span->end_us, end_us) - span->prepared_us);
     }
     p->took_us = p->fault == NULL ? 0 : p->fault->took_us;
@@ -264,8 +264,8 @@ static void judge_period(const struct block_period *p, const uint32_t limit[LIMI
                                     [LIMIT_UNKNOWN] = p->unknown,
                                     [LIMIT_PAUSE] = p->pause_us / 1000,
                                     [LIMIT_LOCKED] = p->locked_us / 1000,
-[LIMIT_PREPARED] = p->prepared_us / 1000,
-[LIMIT_TOOK] = p->took_us / 1000};
+                                    [LIMIT_PREPARED] = p->prepared_us / 1000,
+                                    [LIMIT_TOOK] = p->took_us / 1000};
     for (enum limit i = 0; i < LIMIT_ROUND_TRIPS; i++) {
         const char *unit = limit_is_time(i) ? " ms" : "";
         if (i == LIMIT_LATE || limit[i] == LIMIT_NONE)

@@ -194,9 +194,9 @@ static bool read_limits(struct entry e, const struct scenario_document_limits *f
         if (!parse_limit(limit, text, &out[limit]))
             return complain(e.c, e.key, e.index, "limits: %s \"%.40s\" must be %s, or none", name,
                             text,
-                            limit_is_time(limit) ? "a time such as 5s"
-                            : limit == LIMIT_ROUND_TRIPS                  ? "a number such as 4.5"
-                                                                          : "a whole number");
+                            limit_is_time(limit)         ? "a time such as 5s"
+                            : limit == LIMIT_ROUND_TRIPS ? "a number such as 4.5"
+                                                         : "a whole number");
     }
     return true;
 }
@@ -324,8 +324,7 @@ static void write_limits(const uint32_t value[LIMITS], enum limit end, FILE *out
         else if (limit == LIMIT_ROUND_TRIPS)
             fprintf(out, "%" PRIu32 ".%03" PRIu32, value[limit] / 1000, value[limit] % 1000);
         else
-            fprintf(out, "%" PRIu32 "%s", value[limit],
-                    limit_is_time(limit) ? "ms" : "");
+            fprintf(out, "%" PRIu32 "%s", value[limit], limit_is_time(limit) ? "ms" : "");
     }
     fputs("}", out);
 }

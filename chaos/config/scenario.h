@@ -79,8 +79,8 @@ struct scenario_load {
     X(LATE, "late")                                                                                \
     X(PAUSE, "pause")                                                                              \
     X(LOCKED, "locked")                                                                            \
-    X(PREPARED, "prepared") \
-    X(TOOK, "took") \
+    X(PREPARED, "prepared")                                                                        \
+    X(TOOK, "took")                                                                                \
     X(ROUND_TRIPS, "round-trips")
 
 enum limit {

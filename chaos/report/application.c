@@ -92,7 +92,8 @@ static json_t *period_json(const struct result *r, const struct block_period *p)
                      (json_int_t)(p->from_us - r->begin_us), "committed", known(has, p->committed),
                      "failed", known(has, p->failed), "unknown", known(has, p->unknown), "late",
                      known(scenario_has_ids(r->scenario), p->late), "pause_us",
-                     known(has, p->pause_us), "locked_us", (json_int_t)p->locked_us, "prepared_us", (json_int_t)p->prepared_us, "took_us", (json_int_t)p->took_us, "reasons",
+                     known(has, p->pause_us), "locked_us", (json_int_t)p->locked_us, "prepared_us",
+                     (json_int_t)p->prepared_us, "took_us", (json_int_t)p->took_us, "reasons",
                      report_json_text(p->reasons));
 }
 

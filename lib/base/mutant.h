@@ -390,7 +390,6 @@
     X(OWNER_NOT_CLOSED, "the map that ends a term leaves the owner's transactions open") \
     X(OWNER_VOTES_ON_FENCED, "an owner votes for a fenced name without adopting it") \
     X(ADOPTS_BESIDE_SESSIONS, "an owner adopts a branch while a former owner can roll it back") \
-    X(ADOPTS_OWN_CONDEMNED, "an owner that has returned ignores its own rollback of an earlier term") \
     X(ADOPTS_NOTHING, "a new owner aborts the blocks that have a name of its predecessor") \
     X(ADOPTED_NOT_IN_MANIFEST, "the vote for an adopted branch lacks the branch's own name") \
     X(OWN_FENCED_BY_LOG, "an owner that has returned judges its fenced names by its own log") \
@@ -491,6 +490,11 @@
     X(POOL_LEAVES_LOST_SESSION, "the session of a lost connection is never ended") \
     X(POOL_GATHERS_FOREVER, "ended jobs are held back for as long as others keep ending")
 
+/* test_ownership must find these. */
+#define OWNERSHIP_MUTANT_MAP(X) \
+    X(ADOPTS_OWN_CONDEMNED, "an owner that has returned ignores its own rollback of an earlier term") \
+    X(FORGOTTEN_ABORT_ROLLS_BACK, "an abort that the coordinator has forgotten fails its block")
+
 /* These rules apply only to questions about a txid. test_verdict must find them. */
 #define TXID_MUTANT_MAP(X) \
     X(VERDICT_UNKNOWN_IS_ABORT, "a decision that is not known counts as an abort") \
@@ -538,6 +542,7 @@ enum mutant {
     MUTANT_MAP(MUTANT_ENUM) MUTANTS,
     DATABASE_SEED_MUTANT_MAP(MUTANT_ENUM) TXID_MUTANT_MAP(MUTANT_ENUM)
         OVERLOAD_MUTANT_MAP(MUTANT_ENUM) POOL_MUTANT_MAP(MUTANT_ENUM) RELAY_MUTANT_MAP(MUTANT_ENUM)
+            OWNERSHIP_MUTANT_MAP(MUTANT_ENUM)
 #undef MUTANT_ENUM
 };
 

@@ -14,7 +14,7 @@ struct database_node {
     struct adapter *adapter;
     struct recorder *recorder;
     uint64_t now_us, sample_us; /* The second is 0 unless a call of sample() is pending. */
-    bool stopped; /* The core refuses new transactions. */
+    bool stopped;               /* The core refuses new transactions. */
 };
 
 /* The node whose role was called last. A daemon has only one, but the simulator has several. */

@@ -55,7 +55,7 @@ struct policy {
 
     uint32_t allowed; /* The server has room for this many connections of the pool. */
     uint32_t granted; /* It had this many when the server last refused one, or 0. It then rises. */
-    uint32_t warm; /* The load has recently called for this many warm connections. */
+    uint32_t warm;    /* The load has recently called for this many warm connections. */
     uint64_t refused_until_us; /* Until then, the pool does not ask for additional connections. */
     uint64_t mark; /* Each new connection checks that the server has at least this restore mark. */
     struct mark_rows mark_rows;

@@ -5,7 +5,8 @@
 #include "participant/database/mariadb/session.h"
 #include "participant/database/restore_mark.h"
 
-void maria_read_marks(struct connection *c, const struct sql_name *owners, uint32_t n, uint64_t *marks, struct job *job)
+void maria_read_marks(struct connection *c, const struct sql_name *owners, uint32_t n,
+                      uint64_t *marks, struct job *job)
 {
     struct writer text = restore_mark_query(c, owners, n);
     MYSQL_RES *rows = maria_query(maria_of(c), job, "%s", (const char *)text.data);

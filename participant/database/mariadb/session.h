@@ -123,7 +123,8 @@ bool maria_is_listed(const struct mariadb *m, MYSQL_RES *rows, const struct sql_
 void maria_scan(struct connection *c, struct job *job);
 
 /* point.c */
-void maria_read_marks(struct connection *c, const struct sql_name *owners, uint32_t n, uint64_t *marks, struct job *job);
+void maria_read_marks(struct connection *c, const struct sql_name *owners, uint32_t n,
+                      uint64_t *marks, struct job *job);
 void maria_write_mark(struct connection *c, uint64_t mark, struct job *job);
 uint64_t maria_position(struct connection *c, struct writer *out, struct job *job);
 void maria_check_gtids(struct connection *c, struct bytes gtids, struct job *job);

@@ -5,7 +5,8 @@
 #include "participant/database/postgresql/session.h"
 #include "participant/database/restore_mark.h"
 
-void pg_read_marks(struct connection *c, const struct sql_name *owners, uint32_t n, uint64_t *marks, struct job *job)
+void pg_read_marks(struct connection *c, const struct sql_name *owners, uint32_t n, uint64_t *marks,
+                   struct job *job)
 {
     struct writer text = restore_mark_query(c, owners, n);
     PGresult *found = pg_query(pg_of(c), job, (const char *)text.data, NULL);

@@ -115,7 +115,8 @@ enum fate pg_find_fate(struct postgresql *pg, struct job *job);
 void pg_scan(struct connection *c, struct job *job);
 
 /* point.c */
-void pg_read_marks(struct connection *c, const struct sql_name *owners, uint32_t n, uint64_t *marks, struct job *job);
+void pg_read_marks(struct connection *c, const struct sql_name *owners, uint32_t n, uint64_t *marks,
+                   struct job *job);
 void pg_write_mark(struct connection *c, uint64_t mark, struct job *job);
 uint64_t pg_position(struct connection *c, struct writer *out, struct job *job);
 

@@ -337,7 +337,8 @@ static struct server_model *server_of(struct connection *c)
     return ((struct session *)c)->server;
 }
 
-static void read_marks(struct connection *c, const struct sql_name *owners, uint32_t n, uint64_t *marks, struct job *job)
+static void read_marks(struct connection *c, const struct sql_name *owners, uint32_t n,
+                       uint64_t *marks, struct job *job)
 {
     (void)job;
     for (uint32_t i = 0; i < n; i++) {

@@ -61,12 +61,12 @@ struct part {
     int caller;               /* It stands for the caller's id. */
     enum side side;
     node_id node; /* The participant in its name. */
-    bool tagged; /* The participant gets that id. A released gateway sends none. */
+    bool tagged;  /* The participant gets that id. A released gateway sends none. */
     bool by_hand, restored, lost;
     bool reused;   /* After its commit, the application has prepared other work under its name. */
     bool released; /* Its group has aborted, so it is an orphan again. */
-    bool commit_lost; /* A commit has failed since the participant's start. */
-    bool unconfirmed; /* A job has failed after the decision. */
+    bool commit_lost;      /* A commit has failed since the participant's start. */
+    bool unconfirmed;      /* A job has failed after the decision. */
     bool witnessed, noted; /* The participant knows of its commit, and so does the log. */
     bool listed;           /* The operator has been told that it stays prepared. */
 };
@@ -82,9 +82,9 @@ struct share {
     enum vote_kind vote;
     bool grouped;
     bool storing, logged, ended; /* PREPARED is due or durable, or the outcome is durable. */
-    bool early;    /* Its statements ran before another owner's commit with the same guard. */
+    bool early;     /* Its statements ran before another owner's commit with the same guard. */
     bool condemned; /* Since its vote, a rollback of its part has been able to arrive. */
-    bool diverged; /* The operator has been warned about it. */
+    bool diverged;  /* The operator has been warned about it. */
 };
 
 /* One transaction of Assent. */
@@ -109,7 +109,7 @@ extern struct world {
     uint64_t faults_from_us, faults_until_us;
     uint64_t serverless_until_us[LAST_NODE + 1];
     uint64_t connected_us[LAST_NODE + 1]; /* When its oldest connection was opened, or 0. */
-    uint64_t upgraded_ms; /* When a released first owner was upgraded, or 0. */
+    uint64_t upgraded_ms;                 /* When a released first owner was upgraded, or 0. */
     uint64_t drains, takeovers, refusals, points, answers;
     struct blob *note[FIRST_INTENT + ATTEMPTS_MAX]; /* The first owner's DATABASE records. */
     uint64_t held_until_us[SIDES]; /* The limits of all granted holds have passed by then. */

@@ -248,7 +248,8 @@ static const struct expectation *expectation_of(const char *name, const struct c
 static void check(const char *name, const struct cluster_node *at, struct msg *m)
 {
     const struct expectation *x = expectation_of(name, at);
-    const bool is_silent = m->type == MSG_CONTEXT || (m->type == MSG_STATUS && at != &coordinator);
+    const bool is_silent = m->type == MSG_CONTEXT || m->type == MSG_RELAY ||
+                           (m->type == MSG_STATUS && at != &coordinator);
     for (const char *letter = EVERYONE; *letter != '\0'; letter++) {
         const struct client_name client = client_of(*letter);
         seen = (struct observation){0};

@@ -90,11 +90,11 @@ struct id_result {
     hlc_ts ts;
     struct participants databases; /* These databases and services have a part in that commit. */
     struct {
-        bool too_slow; /* A statement or a call itself has caused ASSENT_TIMED_OUT. */
-        bool is_final; /* See ABORT_FINAL. */
+        bool too_slow;     /* A statement or a call itself has caused ASSENT_TIMED_OUT. */
+        bool is_final;     /* See ABORT_FINAL. */
         bool lacks_branch; /* ASSENT_SQL_FAILED did not come from the server. */
         bool lacks_quorum; /* No coordinator could lead it. */
-        bool finished; /* All of `databases` have applied their parts. */
+        bool finished;     /* All of `databases` have applied their parts. */
         node_id undone;
         bool grouped;
         struct overload overload;
