@@ -150,7 +150,7 @@ static bool admit(struct coordinator *c, const struct event *e)
         if (c->up[id] == 0) {
             refuse(c, e, ASSENT_UNREACHABLE, id,
                    "participant %u is not connected to this coordinator; nothing was sent: run "
-                   "'assent status' to see what its prefixes are waiting for",
+                   "'assent status' to see which node that is, and what waits for it",
                    id);
             return false;
         }

@@ -95,7 +95,7 @@ ASSENT_API assent_status assent_branch(assent_txn *t, const char *database, char
 /* The same in two steps, which different processes may perform. assent_branch_name generates a
  * name, and assent_branch_add adds the branch with it. A name needs no node, but belongs to the
  * database's current owner. For its first name, a handle from assent_open() therefore waits up to a
- * second for the cluster map. After a takeover, the commit fails with ASSENT_MAP_CHANGED. */
+ * second for the cluster map. The name stays valid when a standby takes over. */
 ASSENT_API assent_status assent_branch_name(assent *db, const char *database, char *name);
 ASSENT_API assent_status assent_branch_add(assent_txn *t, const char *name);
 /* Like assent_branch_name, but the branch is rolled back if no commit includes it within timeout_ms

@@ -28,10 +28,19 @@ void owners_report(struct coordinator *c, const struct event *e)
     const bool same =
         is_fresh(c, state) && state->fitness == report.fitness && state->term == report.term;
     *state = (struct candidacy){report.fitness, report.term, c->now_us,
-                                same ? state->since_us : c->now_us};
-    EACH_CANDIDATE (other, c->maps.map)
-        if (other != sender && other->database == sender->database && c->up[other->node] != 0)
+                                same ? state->since_us : c->now_us, report.yields};
+    EACH_CANDIDATE (other, c->maps.map) {
+        const struct candidacy *last = &c->maps.candidacy[other->node];
+        if (other == sender || other->database != sender->database)
+            continue;
+        if (c->up[other->node] != 0)
             coordinator_send(c, other->node, msg_ref(e->msg));
+        /* The sender may have started too late to hear that it can adopt the other's branches. */
+        if (report.yields && last->yields && (c->up[other->node] == 0 || !is_fresh(c, last)))
+            coordinator_send(c, sender->node,
+                             candidate_report_msg(
+                                 &(struct candidate_report){.node = other->node, .yields = true}));
+    }
 }
 
 static bool has_been(const struct coordinator *c, const struct map_candidate *candidate,

@@ -13,6 +13,7 @@ struct candidacy {
     uint32_t term;
     uint64_t heard_us; /* It is 0 if there is no report. */
     uint64_t since_us; /* The fitness and the term have been the same since then. */
+    bool yields;
 };
 
 /* Takes a CANDIDATE message, and relays it to the database's other candidates. */

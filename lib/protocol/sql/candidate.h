@@ -53,6 +53,7 @@ struct candidate_report {
     node_id node;
     enum fitness fitness;
     uint32_t term; /* It is 0 if the sender knows that it is a standby. */
+    /* With 0, a coordinator speaks for a silent node, and repeats only its `yields`. */
     uint32_t incarnation;
     uint64_t sent_us;   /* With the incarnation, it orders the copies that coordinators relay. */
     uint32_t problems;  /* The number of settings and privileges that the sender misses. */

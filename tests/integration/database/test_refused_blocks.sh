@@ -50,8 +50,13 @@ like '... and a metric' "$(curl -s "$gateway_url/metrics")" '^assent_blocks_refu
 start shop
 ok 'the mark goes when the owner is back' eventually is_unimpaired
 
+branch=$(name ledger | sed 's/ 200$//' | jq -r .branch)
 kill9 dc1-c
 kill9 dc2-c
 ok 'there are no names without a quorum' eventually says 'no quorum.* 503$' eval 'name ledger | tr -d "\n"'
+ledger "BEGIN; INSERT INTO item VALUES (2); PREPARE TRANSACTION '$branch'"
+like 'a block that was open is refused, so that it can roll itself back' \
+    "$(curl -s -w ' %{http_code}' -X PUT "$gateway_url/v1/txn/$(printf %012x%016x "$(date +%s%3N)" 1)" \
+        --json "{\"ops\": [{\"op\": \"branch\", \"name\": \"$branch\"}]}" | tr -d '\n')" 'refused.*no quorum.* 424$'
 gateway_stop
 finish

@@ -18,28 +18,31 @@ like 'the status shows the owner' "$("$ASSENT" status)" '^ledger +PostgreSQL +le
 name_from_gateway() { curl -sf -X POST "$gateway_url/v1/branches/$1?within=5m" | jq -er .branch; }
 put() { curl -s -X PUT "$gateway_url/v1/txn/$1?timeout=${DEADLINE}s" --json "$(printf '%s\n' "${@:2}" | jq -Rn '{ops: [inputs | {op: "branch", name: .}]}')"; }
 
-committed=()
+committed=() open=()
 for at in "${databases[@]}"; do
     branch_prepare 'INSERT INTO item VALUES (1)' "$at" --within 5m
     committed+=("$branch")
     branch_prepare 'INSERT INTO item VALUES (2)' "$at" --within 5m
+    open+=(, branch "$branch")
+    branch_prepare 'INSERT INTO item VALUES (0)' "$at" --within 5s
 done
 abandoned=$branch
 late=$(name_from_gateway ledger)
 like 'a transaction commits although its owners die' "$(put first "${committed[@]}")" '"status": ?"committed"'
-ok 'the standbys finish all that is prepared' eventually nothing_prepared
+ok 'the standbys adopt the branches that were open' "$ASSENT" txn --timeout "${DEADLINE}s" "${open[@]:1}"
+ok '... and finish all that is prepared' eventually nothing_prepared
 for at in "${databases[@]}"; do
     ok "the owner of $at has died" eventually dead "$at"
     reap "$at"
-    is "$at has only the committed row" "$("$at" 'SELECT id FROM item')" 1
-    ok "$at commits statements again" "$ASSENT" txn --timeout "${DEADLINE}s" sql "$at" 'INSERT INTO item VALUES (2)'
+    is "$at has only the committed rows" "$("$at" 'SELECT id FROM item ORDER BY id' | xargs)" '1 2'
+    ok "$at commits statements again" "$ASSENT" txn --timeout "${DEADLINE}s" sql "$at" 'INSERT INTO item VALUES (0)'
     branch_prepare 'INSERT INTO item VALUES (3)' "$at"
     ok '... and branches' "$ASSENT" txn --timeout "${DEADLINE}s" branch "$branch"
 done
 like 'the history calls it a takeover' "$("$ASSENT" map --history)" ': a standby took over a database$'
 like 'a repeated request gets the first answer' "$(put first "${committed[@]}")" '"status": ?"committed"'
-fails 'the command does not retry a branch of the old owner' 1 MAP_CHANGED timeout "$DEADLINE" "$ASSENT" txn --timeout 10m branch "$abandoned"
-like 'an abandoned branch has an outcome' "$("$ASSENT" outcome "$abandoned" 2>&1)" 'none can'
+fails 'the command does not retry a branch that has timed out' 1 SQL_FAILED timeout "$DEADLINE" "$ASSENT" txn --timeout 10m branch "$abandoned"
+like 'an abandoned branch has an outcome' "$("$ASSENT" outcome "$abandoned" 2>&1)" 'none can|aborted'
 
 ledger "BEGIN; INSERT INTO item VALUES (4); PREPARE TRANSACTION '$late'"
 branch_prepare 'INSERT INTO item VALUES (4)' shop --within 5m
@@ -47,7 +50,7 @@ status_has() { "$ASSENT" status | grep -E "$1"; }
 ok 'the status counts a prepared branch, and gives its age' eventually status_has '^shop +MariaDB +shop-2 +1 +[0-9.]+ m?s '
 overview_has() { curl -s "$gateway_url/overview.json" | jq -e ".databases | any($1)"; }
 ok '... as does the live page' eventually overview_has '.kind == "MariaDB" and .prepared == 1 and .oldest_ms > 0'
-like 'a block that was open during the takeover aborts' "$(put late "$late" "$branch")" '"aborted".*MAP_CHANGED'
+like 'a block that was open during the takeover commits' "$(put late "$late" "$branch")" '"status": ?"committed"'
 ok '... and frees both databases' eventually nothing_prepared
 like 'a point names the databases, not their owners' "$(curl -s -X POST "$gateway_url/v1/points?timeout=${DEADLINE}s" | jq -c '.databases | keys')" '"ledger","shop"]'
 like 'the status and doctor warn that the old owner is down' "$("$ASSENT" status 2>&1; "$ASSENT" doctor 2>&1)" \

@@ -49,7 +49,7 @@ done
 for at in "${databases[@]}"; do ok "$at gets a standby" add_standby "$at" || finish; done
 ok 'the standbys are ready' eventually standbys_ready 1 || finish
 for at in "${databases[@]}"; do
-    ASSENT=$old/assent branch_prepare "INSERT INTO account VALUES ('abandoned', 0)" "$at" --within 30m
+    ASSENT=$old/assent branch_prepare "INSERT INTO account VALUES ('abandoned', 0)" "$at" --within 5s
 done
 destroy "${databases[@]}"
 left=$(prepared)

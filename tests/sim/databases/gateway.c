@@ -189,7 +189,7 @@ void gateway_step(void *request)
     const struct id_context now = {NOW_US,       WALL_MS,
                                    &ids.cluster, map->number,
                                    map->made_ms, &ids.losses[r->gateway - world.client],
-                                   false};
+                                   .stopping = false};
     r->result.of = m->state;
     id_step(m, &now, &r->result);
     check_block(r);

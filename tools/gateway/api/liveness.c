@@ -160,6 +160,11 @@ static void turn_away(const struct liveness *all, struct request *r, const struc
     request_refuse(r, &no);
 }
 
+static uint64_t patience_us(enum outage outage)
+{
+    return outage == OUTAGE_NO_QUORUM ? QUORUM_US : outage == OUTAGE_DRAINED ? 0 : RESTART_US;
+}
+
 /* Returns false if the request must continue to wait. */
 static bool answer(struct liveness *all, const struct waiter *w)
 {
@@ -171,10 +176,7 @@ static bool answer(struct liveness *all, const struct waiter *w)
         w->proceed(w->request);
         return true;
     }
-    const uint64_t patience_us = o.outage == OUTAGE_NO_QUORUM ? QUORUM_US
-                                 : o.outage == OUTAGE_DRAINED ? 0
-                                                              : RESTART_US;
-    if (o.outage == OUTAGE_PENDING || (o.age_us < patience_us && !must_end))
+    if (o.outage == OUTAGE_PENDING || (o.age_us < patience_us(o.outage) && !must_end))
         return false;
     turn_away(all, w->request, &o);
     return true;
@@ -228,6 +230,17 @@ bool liveness_is_known(struct liveness *all, node_id participant)
 {
     keep_current(all);
     return find_obstacle(all, &(struct need){.participant = participant}, 1).outage == OUTAGE_NONE;
+}
+
+bool liveness_stops_commits(struct liveness *all, bool *lasts, struct writer *why)
+{
+    keep_current(all);
+    const struct obstacle o = find_obstacle(all, NULL, 0);
+    if (o.outage <= OUTAGE_PENDING)
+        return false;
+    *lasts = o.age_us >= patience_us(o.outage);
+    outage_explain(why, o.outage, "");
+    return true;
 }
 
 bool liveness_is_impaired(struct liveness *all)

@@ -25,6 +25,9 @@ void liveness_require(struct request *r, const struct need *needs, size_t n, uin
                       void (*proceed)(struct request *r));
 /* Returns whether liveness_require() would proceed at once for this participant. */
 bool liveness_is_known(struct liveness *all, node_id participant);
+/* Returns whether the quorum or the receipts are unavailable. If so, it appends the cause, and sets
+ * whether the outage has lasted so long that requests no longer wait for its end. */
+bool liveness_stops_commits(struct liveness *all, bool *lasts, struct writer *why);
 /* Returns whether some prefix, database or service of the cluster cannot commit now. */
 bool liveness_is_impaired(struct liveness *all);
 /* Asks for the map and the owners' state without waiting for the next period. */

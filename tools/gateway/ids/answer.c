@@ -286,7 +286,7 @@ void answer_machine(struct once *o)
                overload_answer(o->request, o->machine.retry.overload, o->attempt.hot_op,
                                o->attempt.why));
         break;
-    case ID_NO_QUORUM:
+    case ID_OUTAGE:
         refuse(&no, 424, assent_status_name(o->attempt.status), "%s", o->attempt.why);
         answer_refusal(o, &no);
         break;

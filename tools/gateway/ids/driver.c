@@ -334,16 +334,23 @@ static void step(struct once *o, const struct id_result *result)
 {
     struct gateway *g = o->request->gateway;
     const struct view *v = admin_view(o->db);
-    const struct id_context now = {.now_us = clock_now_us(),
-                                   .wall_ms = clock_wall_ms(),
-                                   .cluster = v->cluster,
-                                   .map = v->map->number,
-                                   .map_made_ms = v->map->made_ms,
-                                   .losses = &g->losses,
-                                   .stopping = g->stopping};
+    struct id_context now = {.now_us = clock_now_us(),
+                             .wall_ms = clock_wall_ms(),
+                             .cluster = v->cluster,
+                             .map = v->map->number,
+                             .map_made_ms = v->map->made_ms,
+                             .losses = &g->losses,
+                             .stopping = g->stopping};
+    struct writer cause = {0};
+    if (result->of == ID_COMMITTING && result->status != ASSENT_OK && o->plan.has_branch)
+        now.is_outage = liveness_stops_commits(g->liveness, &now.outage_lasts, &cause);
     id_step(&o->machine, &now, result);
     if (result->of == ID_COMMITTING && o->machine.keeps_failure)
         o->attempt = o->earlier;
+    writer_u8(&cause, 0);
+    if (now.is_outage && o->machine.state == ID_DONE && o->machine.answer == ID_OUTAGE)
+        note_error(&o->attempt, ASSENT_UNREACHABLE, (const char *)cause.data);
+    writer_free(&cause);
     switch (o->machine.state) {
     case ID_COMMITTING:
         commit(o);

@@ -359,6 +359,18 @@ static void note_block_failure(struct id_machine *m, const struct id_context *no
                   r->status == ASSENT_DISK_FULL || (is_overdue && assent_retryable(r->status));
 }
 
+/* The abort could not be stored, and the attempt to store it would end as unknown. */
+static bool meets_outage(const struct id_machine *m, const struct id_context *now,
+                         const struct id_result *r)
+{
+    if (!assent_retryable(r->status))
+        return false;
+    if (now->is_outage && m->is_final)
+        return true;
+    return (r->attempt.lacks_quorum || now->outage_lasts) &&
+           now->now_us - m->failed_us >= QUORUM_PATIENCE_US;
+}
+
 static void on_failed(struct id_machine *m, const struct id_context *now, const struct id_result *r)
 {
     const bool of_block = m->state == ID_COMMITTING && m->request.has_branch;
@@ -374,9 +386,9 @@ static void on_failed(struct id_machine *m, const struct id_context *now, const 
         answer(m, ID_FAILED);
     else if (m->has_read && is_turned_away(m))
         retry_failure(m, now); /* It stores nothing, so it needs no second inquiry. */
-    else if (is_quick && r->attempt.lacks_quorum && is_only_copy(&m->request) &&
-             now->now_us - m->failed_us >= QUORUM_PATIENCE_US)
-        answer(m, ID_NO_QUORUM);
+    else if (of_block && is_new_block(&m->request) && is_only_copy(&m->request) &&
+             meets_outage(m, now, r))
+        answer(m, ID_OUTAGE);
     else if (is_quick && !m->is_final && now->wall_ms <= m->inquired_ms + ID_REPEAT_MS)
         retry_failure(m, now); /* This attempt is as safe as the first one. */
     else if (is_quick)

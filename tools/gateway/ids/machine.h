@@ -55,7 +55,7 @@ enum id_answer {
     ID_UNRESOLVED,  /* The receipt is missing, and `finding` says why nothing follows from that. */
     ID_FAILED,      /* The last attempt has failed with `failure`, and no outcome is stored. */
     ID_TURNED_AWAY, /* The same, but nothing was done, and retry.overload says why (rule 4). */
-    ID_NO_QUORUM,   /* The same, for a block. */
+    ID_OUTAGE,      /* The same, for a block. */
     ID_UNREADABLE,  /* The receipt could not be read. */
 };
 
@@ -81,6 +81,8 @@ struct id_context {
     uint64_t map_made_ms;
     struct known_losses *losses;
     bool stopping;
+    /* The quorum or the receipts are unavailable, and have been so for longer than a restart. */
+    bool is_outage, outage_lasts;
 };
 
 struct id_result {

@@ -142,11 +142,12 @@ void outage_explain(struct writer *out, enum outage outage, const char *owner)
         writer_format(
             out, "no quorum of the coordinators is reachable; start them, or repair the network");
     else if (outage == OUTAGE_PREFIX)
-        writer_format(out, "too few replicas of the gateway's receipts are reachable; start them");
+        writer_format(out, "too few replicas of the gateway's receipts are reachable; start the "
+                           "participants that store them");
     else if (outage == OUTAGE_OWNER_DOWN)
         writer_format(out,
                       "its participant %s is down or cut off, and no standby has taken over; start "
-                      "or replace it",
+                      "it or a standby, or replace it",
                       owner);
     else if (outage == OUTAGE_DATABASE_DOWN)
         writer_format(out, "its participant %s cannot use the database; check the server", owner);

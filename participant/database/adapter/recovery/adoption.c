@@ -95,7 +95,8 @@ void adoption_hear(struct adapter *a, const struct candidate_report *report)
     all->quiet_at[report->node] = MAX(all->quiet_at[report->node], report->quiet_at);
     node_set_put(&all->yielding, report->node, report->yields);
     node_set_put(&all->restless, report->node,
-                 report->yields && report->term == 0 && report->quiet_at == 0);
+                 report->yields && report->incarnation != 0 && report->term == 0 &&
+                     report->quiet_at == 0);
 }
 
 bool adoption_needs_sessions(const struct adapter *a, node_id peer)

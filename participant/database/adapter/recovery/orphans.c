@@ -255,6 +255,7 @@ bool orphans_hear(struct adapter *a, const struct event *e)
     if (o == NULL || !o->inherited || o->has_verdict || is_of_other_term(a, o))
         return false;
     ownership_assert_lease(a);
+    const bool was_unused = o->unused; /* Only news may lead to further questions. */
     node_set_add(&o->heard, e->from.node);
     if (answer.fate == NAME_UNUSED)
         node_set_add(&o->unused_at, e->from.node);
@@ -268,7 +269,7 @@ bool orphans_hear(struct adapter *a, const struct event *e)
     } else if (answer.fate == NAME_UNUSED && node_set_count(&o->unused_at) >= answer.quorum) {
         end_unused(a, o);
     }
-    return o->has_verdict || o->unused;
+    return o->has_verdict || o->unused != was_unused;
 }
 
 /* ---- jobs and scans ---- */

@@ -204,7 +204,9 @@ void standby_health_hear(struct adapter *a, const struct msg *m)
     struct candidate_report report;
     struct peer_candidate *peer =
         candidate_report_decode(blob_bytes(m->members.body), &report) ? find(a, report.node) : NULL;
-    if (peer == NULL || !is_newer(a, &report, peer))
+    if (peer != NULL && report.incarnation == 0 && peer->report.incarnation == 0)
+        adoption_hear(a, &report);
+    if (peer == NULL || report.incarnation == 0 || !is_newer(a, &report, peer))
         return;
     const bool was_fit = reports(a, peer, CANDIDATE_FIT);
     const bool missed = peer == owner_of(a) && misses_working_owner(a, peer);

@@ -11,7 +11,7 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
 /**
  * The settings under {@code assent}.
  *
- * @param url the gateways, which are tried in turn
+ * @param url the gateways, in the order of preference
  * @param onePhase whether a transaction that writes to at most one database commits without the cluster
  * @param combine whether concurrent transactions share their votes
  * @param ownCommit has no effect
