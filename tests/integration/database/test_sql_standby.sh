@@ -42,7 +42,7 @@ done
 like 'the history calls it a takeover' "$("$ASSENT" map --history)" ': a standby took over a database$'
 like 'a repeated request gets the first answer' "$(put first "${committed[@]}")" '"status": ?"committed"'
 fails 'the command does not retry a branch that has timed out' 1 SQL_FAILED timeout "$DEADLINE" "$ASSENT" txn --timeout 10m branch "$abandoned"
-like 'an abandoned branch has an outcome' "$("$ASSENT" outcome "$abandoned" 2>&1)" 'none can|aborted'
+like 'an abandoned name could still be adopted' "$("$ASSENT" outcome "$abandoned" 2>&1)" 'may still submit it'
 
 ledger "BEGIN; INSERT INTO item VALUES (4); PREPARE TRANSACTION '$late'"
 branch_prepare 'INSERT INTO item VALUES (4)' shop --within 5m

@@ -186,9 +186,9 @@ void gateway_step(void *request)
     struct request *r = request;
     struct id_machine *m = &r->machine;
     const struct map *map = client_view(r->gateway)->map;
-    const struct id_context now = {NOW_US,       WALL_MS,
-                                   &ids.cluster, map->number,
-                                   map->made_ms, &ids.losses[r->gateway - world.client],
+    const struct id_context now = {NOW_US,           WALL_MS,
+                                   &ids.cluster,     map->number,
+                                   map->made_ms,     &ids.losses[r->gateway - world.client],
                                    .stopping = false};
     r->result.of = m->state;
     id_step(m, &now, &r->result);

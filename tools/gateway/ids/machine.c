@@ -365,10 +365,9 @@ static bool meets_outage(const struct id_machine *m, const struct id_context *no
 {
     if (!assent_retryable(r->status))
         return false;
-    if (now->is_outage && m->is_final)
+    if (now->is_outage && (m->is_final || now->outage_lasts))
         return true;
-    return (r->attempt.lacks_quorum || now->outage_lasts) &&
-           now->now_us - m->failed_us >= QUORUM_PATIENCE_US;
+    return r->attempt.lacks_quorum && now->now_us - m->failed_us >= QUORUM_PATIENCE_US;
 }
 
 static void on_failed(struct id_machine *m, const struct id_context *now, const struct id_result *r)
@@ -389,7 +388,8 @@ static void on_failed(struct id_machine *m, const struct id_context *now, const 
     else if (of_block && is_new_block(&m->request) && is_only_copy(&m->request) &&
              meets_outage(m, now, r))
         answer(m, ID_OUTAGE);
-    else if (is_quick && !m->is_final && now->wall_ms <= m->inquired_ms + ID_REPEAT_MS)
+    else if (is_quick && !m->is_final &&
+             now->wall_ms <= MAX(m->inquired_ms, m->request.made_ms) + ID_REPEAT_MS)
         retry_failure(m, now); /* This attempt is as safe as the first one. */
     else if (is_quick)
         inquire(m, now);
