@@ -393,13 +393,13 @@
     X(ADOPTS_NOTHING, "a new owner aborts the blocks that have a name of its predecessor") \
     X(ADOPTED_NOT_IN_MANIFEST, "the vote for an adopted branch lacks the branch's own name") \
     X(OWN_FENCED_BY_LOG, "an owner that has returned judges its fenced names by its own log") \
-    X(ROLLS_BACK_UNLEASED, "a former owner rolls back on a connection that is newer than its lease") \
+    X(ROLLS_BACK_UNLEASED, "a former owner rolls back on a connection newer than its lease") \
     X(QUIET_DESPITE_ROLLBACK, "a former owner reports that it is quiet during a rollback") \
     X(STANDBY_ROLLS_BACK, "a standby rolls back the branches of its aborted transactions") \
     X(UNUSED_NOT_AWAITED, "a new owner rolls back an unused branch before its timeout") \
     X(TEMPORARY_ABORT_ROLLS_BACK, "an abort that the gateway repeats rolls the branches back") \
     X(BLOCK_GIVES_UP_LATE, "a gateway repeats a block until its request times out") \
-    X(BLOCK_TOLD_LAST_REASON, "a block is told of the missing branch instead of the first failure") \
+    X(BLOCK_TOLD_LAST_REASON, "a block is told of the missing branch, not the first failure") \
     X(BLOCK_NOT_AWAITED, "a gateway answers before a new owner has confirmed the commit") \
     X(OWNER_VOTES_EARLY, "a new owner does not wait for the commits of its predecessor") \
     X(REPLACED_NOT_CLOSED, "a replaced participant can commit above the ceiling of its last map") \
@@ -492,7 +492,7 @@
 
 /* test_ownership must find these. */
 #define OWNERSHIP_MUTANT_MAP(X) \
-    X(ADOPTS_OWN_CONDEMNED, "an owner that has returned ignores its own rollback of an earlier term") \
+    X(ADOPTS_OWN_CONDEMNED, "an owner ignores its own rollback of an earlier term") \
     X(FORGOTTEN_ABORT_ROLLS_BACK, "an abort that the coordinator has forgotten fails its block")
 
 /* These rules apply only to questions about a txid. test_verdict must find them. */

@@ -105,8 +105,8 @@ struct server {
     /* Ends the session that had this index in the pool before, or with `all` any index. It waits
      * until they are gone, because they may still run, or hold something. */
     void (*end_sessions)(struct connection *c, uint32_t index, bool all, struct job *job);
-    /* Does a scan's `sessions` for the participant with this prefix. It waits briefly for the end of
-     * those that it has found, and ignores any that the participant opens meanwhile. */
+    /* Does a scan's `sessions` for the participant with this prefix. It waits briefly for the end
+     * of those that it has found, and ignores any that the participant opens meanwhile. */
     void (*visit_sessions)(struct connection *c, const struct sql_name *peer, struct job *job);
     /* Gives the session its settings, and marks it with its index in the pool. */
     void (*begin_session)(struct connection *c, uint32_t index, struct job *job);
@@ -114,8 +114,8 @@ struct server {
     void (*inspect)(struct connection *c, struct job *job, struct facts *out);
     /* Stores the token in the journal. Returns false if that is not possible. */
     bool (*mark)(struct connection *c, const char *token);
-    /* Reads the journal's marks under the prefixes of `n` participants, in one round trip. A missing
-     * mark is 0. */
+    /* Reads the journal's marks under the prefixes of `n` participants, in one round trip. A
+     * missing mark is 0. */
     void (*read_marks)(struct connection *c, const struct sql_name *owners, uint32_t n,
                        uint64_t *marks, struct job *job);
     /* Makes the mark as durable as a commit. */

@@ -103,7 +103,7 @@ struct txid sql_branch_id(uint64_t unix_ms, uint32_t timeout_ms, uint64_t random
 /* Returns the branch's own timeout, or `otherwise_ms` if it has none. */
 uint32_t sql_branch_timeout_ms(const struct txid *id, uint32_t otherwise_ms);
 
-/* Returns whether this abort of a transaction with SQL_MARK_REPEATS leaves its branches prepared. */
+/* Returns whether this abort leaves the branches prepared, if they have SQL_MARK_REPEATS. */
 bool sql_abort_releases(assent_status reason);
 
 /* The value of OP_BRANCH is the branch's id. If the participant has to adopt the branch, the node

@@ -46,7 +46,7 @@ static void begin_term(struct adapter *a, uint32_t term)
     assert_true(ownership_follow_map(a));
 }
 
-/* An owner's rollback of a branch ends with this status. It then loses the database, and returns. */
+/* An owner's rollback of a branch ends with this status. It then loses and regains its term. */
 static bool refuses_branch_after(assent_status status)
 {
     const struct txid branch = {{1, 2, 3, 4, 5, 6}};

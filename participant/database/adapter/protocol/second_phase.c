@@ -286,7 +286,7 @@ void second_phase_decided(struct adapter *a, struct transaction *t, struct effec
         idempotency_release(a, t);
         transaction_note_abort(t, t->outcome.reason);
         t->aborted = true;
-        /* The next attempt needs the branches, however this participant has learned of the abort. */
+        /* The next attempt needs the branches, however the abort has become known. */
         heard = d->heard = heard || (!t->group && transaction_releases(t));
     }
     d->sent = lost_commits_confirmations(a);

@@ -42,13 +42,19 @@ static bool all_yield(const struct adapter *a, node_id node, const struct txid *
 enum adoption_state adoption_of_name(const struct adapter *a, node_id node, const struct txid *id)
 {
     const bool own = node == a->config.self, fenced = map_fences_name(context_map(a), node, id);
-    if (own && (!fenced || MUTANT(OWNER_VOTES_ON_FENCED)))
+    if (MUTANT(OWNER_VOTES_ON_FENCED) && own)
         return ADOPTION_NEEDLESS;
+    if (own && !fenced)
+        return ADOPTION_NEEDLESS;
+    if (MUTANT(ADOPTS_NOTHING))
+        return ADOPTION_REFUSED;
     if (!sql_is_branch(id) || !(own || ownership_is_peer(a, node)) || !all_yield(a, node, id) ||
-        ownership_has_condemned(a, id) || MUTANT(ADOPTS_NOTHING))
+        ownership_has_condemned(a, id))
         return ADOPTION_REFUSED;
     enum adoption_state state = fenced ? ADOPTION_READY : ADOPTION_PENDING;
-    for (node_id other = 1; other <= NODES_MAX && !MUTANT(ADOPTS_BESIDE_SESSIONS); other++)
+    if (MUTANT(ADOPTS_BESIDE_SESSIONS))
+        return state;
+    for (node_id other = 1; other <= NODES_MAX; other++)
         if (adoption_awaits(a, other))
             state = MAX(state, node_set_has(&a->adoption->lasting, other) ? ADOPTION_REFUSED
                                                                           : ADOPTION_PENDING);

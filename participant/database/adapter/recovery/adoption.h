@@ -1,9 +1,9 @@
-/* Lets the owner vote for a branch that was named before a takeover, so that open blocks survive it.
+/* Lets the owner vote for a branch from before a takeover, so that open blocks survive it.
  *
  *   O4   Only an owner that adopts a fenced branch votes for it. It does so after each former owner
  *        has reported that it is quiet, or has lost its sessions.
  *   O10  A candidate rolls back a branch only as the owner, and only on a connection that was open
- *        while it had a lease (ownership.h). A session that it opens later is therefore harmless. */
+ *        while it had a lease (ownership.h). A later session is therefore harmless. */
 #ifndef PARTICIPANT_DATABASE_ADAPTER_RECOVERY_ADOPTION_H
 #define PARTICIPANT_DATABASE_ADAPTER_RECOVERY_ADOPTION_H
 

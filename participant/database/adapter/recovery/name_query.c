@@ -36,7 +36,9 @@ static struct blob *manifest_of(const struct adapter *a, struct transaction *t)
                                        bytes_of_text(detail)};
         manifest_write(&w, &entry);
         entry.node = piece->node;
-        if (piece->node != a->config.self && !MUTANT(ADOPTED_NOT_IN_MANIFEST))
+        if (MUTANT(ADOPTED_NOT_IN_MANIFEST))
+            continue;
+        if (piece->node != a->config.self)
             manifest_write(&w, &entry); /* N6 */
     }
     return writer_blob(&w);

@@ -13,7 +13,7 @@ struct ownership {
     uint64_t began_us;  /* When this start has last taken over, or 0. */
     uint64_t leased_us; /* It has been the owner, with a lease, just before this time. */
     uint32_t rollbacks; /* These are running, or have failed on a connection that may live on. */
-    /* The Unix time of the youngest name in any rollback, and in one that has outlasted its term. */
+    /* The Unix time of the youngest name in any rollback, and in one that outlasted its term. */
     uint64_t rolled_back_ms, condemned_ms;
 };
 
@@ -81,8 +81,10 @@ bool ownership_follow_map(struct adapter *a)
     if (term == o->record.term)
         return false;
     o->record.term = term;
-    if (o->rollbacks > 0 && !MUTANT(ADOPTS_OWN_CONDEMNED))
+    if (o->rollbacks > 0)
         o->condemned_ms = o->rolled_back_ms;
+    if (MUTANT(ADOPTS_OWN_CONDEMNED))
+        o->condemned_ms = 0;
     if (ownership_is_owner(a)) {
         o->record.inherited_ms = a->wall_ms;
         o->began_us = a->now_us;
@@ -154,7 +156,8 @@ void ownership_guard_rollback(struct adapter *a, struct job *rollback, const str
     struct ownership *o = a->ownership;
     if (!o->is_candidate)
         return;
-    INVARIANT(O10, ownership_is_owner(a) || MUTANT(STANDBY_ROLLS_BACK));
+    if (!MUTANT(STANDBY_ROLLS_BACK)) /* The simulator has to find the harm itself. */
+        INVARIANT(O10, ownership_is_owner(a));
     note_lease(a);
     job_finish(rollback)->opened_before_us = MAX(o->leased_us, 1);
     if (MUTANT(ROLLS_BACK_UNLEASED) || !ownership_is_owner(a))
@@ -175,7 +178,9 @@ void ownership_job_ended(struct adapter *a, const struct job *job)
 
 bool ownership_is_quiet(const struct adapter *a)
 {
-    return a->ownership->rollbacks == 0 || MUTANT(QUIET_DESPITE_ROLLBACK);
+    if (MUTANT(QUIET_DESPITE_ROLLBACK))
+        return true;
+    return a->ownership->rollbacks == 0;
 }
 
 bool ownership_has_condemned(const struct adapter *a, const struct txid *id)

@@ -123,9 +123,10 @@ void transaction_note_abort(struct transaction *t, assent_status reason)
 {
     /* A coordinator may not know the reason, or may have forgotten the transaction already. */
     t->is_final |= reason != ASSENT_OK && reason != ASSENT_EXPIRED && !sql_abort_releases(reason);
-    if (MUTANT(TEMPORARY_ABORT_ROLLS_BACK) ||
-        (MUTANT(FORGOTTEN_ABORT_ROLLS_BACK) && reason == ASSENT_EXPIRED))
+    if (MUTANT(TEMPORARY_ABORT_ROLLS_BACK))
         t->is_final = true;
+    if (MUTANT(FORGOTTEN_ABORT_ROLLS_BACK))
+        t->is_final |= reason == ASSENT_EXPIRED;
 }
 
 bool transaction_releases(const struct transaction *t)
