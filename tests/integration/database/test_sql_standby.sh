@@ -23,7 +23,7 @@ for at in "${databases[@]}"; do
     branch_prepare 'INSERT INTO item VALUES (1)' "$at" --within 5m
     committed+=("$branch")
     branch_prepare 'INSERT INTO item VALUES (2)' "$at" --within 5m
-    open+=(, branch "$branch")
+    open+=(',' branch "$branch")
     branch_prepare 'INSERT INTO item VALUES (0)' "$at" --within 5s
 done
 abandoned=$branch

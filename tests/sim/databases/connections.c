@@ -127,7 +127,7 @@ static bool find_connection(struct command *c)
     const uint64_t before_us = job_finishes(job) ? job_finish(job)->opened_before_us : 0;
     *connected_us = *connected_us == 0 ? NOW_US : *connected_us;
     c->severed = before_us != 0 && *connected_us >= before_us;
-    if (!c->severed && job->kind == JOB_ROLLBACK && !has(ONE_OWNER))
+    if (!c->severed && c->part != NULL && job->kind == JOB_ROLLBACK && !has(ONE_OWNER))
         c->part->share->condemned = true;
     return !c->severed;
 }

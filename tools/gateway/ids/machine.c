@@ -381,16 +381,16 @@ static void on_failed(struct id_machine *m, const struct id_context *now, const 
     m->overload = r->attempt.overload;
     /* A read of the receipt would only prolong the locks, or fail like the attempt. */
     const bool is_quick = of_block && is_new_block(&m->request) && sql_abort_releases(r->status);
+    const bool is_as_safe_as_first =
+        is_quick && !m->is_final &&
+        now->wall_ms <= MAX(m->inquired_ms, m->request.made_ms) + ID_REPEAT_MS;
     if (assent_maybe_committed(r->status))
         answer(m, ID_FAILED);
-    else if (m->has_read && is_turned_away(m))
-        retry_failure(m, now); /* It stores nothing, so it needs no second inquiry. */
     else if (of_block && is_new_block(&m->request) && is_only_copy(&m->request) &&
              meets_outage(m, now, r))
         answer(m, ID_OUTAGE);
-    else if (is_quick && !m->is_final &&
-             now->wall_ms <= MAX(m->inquired_ms, m->request.made_ms) + ID_REPEAT_MS)
-        retry_failure(m, now); /* This attempt is as safe as the first one. */
+    else if (is_as_safe_as_first || (m->has_read && is_turned_away(m)))
+        retry_failure(m, now); /* A refusal stores nothing, so it needs no second inquiry. */
     else if (is_quick)
         inquire(m, now);
     else
