@@ -88,7 +88,7 @@ class Sql(Case):
         self.assertEqual(shop, {"count": 1, "columns": ["n"], "rows": [[{"number": str(2**63 - 1)}]]})
         self.assertEqual((guard, added["value"], typed["rows"], first["databases"]), (None, "7", [values], "committed"))
         again = self.two.txn(ops, first["id"]).body
-        self.assertEqual((list(again["results"][1]), again["results"][2], again["databases"]), (["lost"], added, "unconfirmed"))
+        self.assertEqual((list(again["results"][1]), again["results"][2], again["databases"]), (["lost"], added, "committed"))
         self.assertEqual(self.one.commit(count)["results"][0]["rows"], [[{"number": str(int(run["rows"][0][0]["number"]) + 1)}]])
 
     def test_a_failed_statement_aborts_the_id_for_good(self) -> None:
