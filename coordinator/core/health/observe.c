@@ -220,26 +220,6 @@ bool coordinator_hears_hung_disk(const struct coordinator *c, node_id participan
            n->last_us >= c->maps.heard_us[participant];
 }
 
-static bool reports(const struct coordinator *c, node_id node, enum fitness fitness,
-                    uint64_t now_us)
-{
-    const struct candidacy *state = &c->maps.candidacy[node];
-    return state->heard_us != 0 && now_us - state->heard_us < CANDIDATE_SILENT_US &&
-           state->fitness == fitness;
-}
-
-bool coordinator_hears_handover(const struct coordinator *c, node_id participant, uint64_t now_us)
-{
-    if (!reports(c, participant, CANDIDATE_LEAVING, now_us))
-        return false;
-    const struct map_candidate *leaving = map_candidate(c->maps.map, participant);
-    EACH_CANDIDATE (each, c->maps.map)
-        if (leaving != NULL && each->database == leaving->database && c->up[each->node] != 0 &&
-            reports(c, each->node, CANDIDATE_FIT, now_us))
-            return true;
-    return false;
-}
-
 struct node_trouble coordinator_trouble(const struct coordinator *c, node_id node, uint64_t now_us)
 {
     const struct health_node *n = &c->health.node[node];

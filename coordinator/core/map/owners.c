@@ -12,9 +12,9 @@
 #define GIVE_WAY_US    1500000u
 #define FENCE_AHEAD_MS 1500u
 
-static bool is_fresh(const struct coordinator *c, const struct candidacy *state)
+static bool is_fresh(const struct candidacy *state, uint64_t now_us)
 {
-    return state->heard_us != 0 && c->now_us - state->heard_us < CANDIDATE_SILENT_US;
+    return state->heard_us != 0 && now_us - state->heard_us < CANDIDATE_SILENT_US;
 }
 
 void owners_report(struct coordinator *c, const struct event *e)
@@ -25,8 +25,8 @@ void owners_report(struct coordinator *c, const struct event *e)
     if (sender == NULL || !candidate_report_decode(blob_bytes(e->msg->members.body), &report) ||
         report.node != sender->node)
         return;
-    const bool same =
-        is_fresh(c, state) && state->fitness == report.fitness && state->term == report.term;
+    const bool same = is_fresh(state, c->now_us) && state->fitness == report.fitness &&
+                      state->term == report.term;
     *state = (struct candidacy){report.fitness, report.term, c->now_us,
                                 same ? state->since_us : c->now_us, report.yields};
     EACH_CANDIDATE (other, c->maps.map) {
@@ -36,19 +36,39 @@ void owners_report(struct coordinator *c, const struct event *e)
         if (c->up[other->node] != 0)
             coordinator_send(c, other->node, msg_ref(e->msg));
         /* The sender may have started too late to hear that it can adopt the other's branches. */
-        if (report.yields && last->yields && (c->up[other->node] == 0 || !is_fresh(c, last)))
+        if (report.yields && last->yields &&
+            (c->up[other->node] == 0 || !is_fresh(last, c->now_us)))
             coordinator_send(c, sender->node,
                              candidate_report_msg(
                                  &(struct candidate_report){.node = other->node, .yields = true}));
     }
 }
 
+static bool reports(const struct coordinator *c, node_id node, enum fitness fitness,
+                    uint64_t now_us)
+{
+    const struct candidacy *state = &c->maps.candidacy[node];
+    return is_fresh(state, now_us) && state->fitness == fitness;
+}
+
+bool coordinator_hears_handover(const struct coordinator *c, node_id participant, uint64_t now_us)
+{
+    if (!reports(c, participant, CANDIDATE_LEAVING, now_us))
+        return false;
+    const struct map_candidate *leaving = map_candidate(c->maps.map, participant);
+    EACH_CANDIDATE (each, c->maps.map)
+        if (leaving != NULL && each->database == leaving->database && c->up[each->node] != 0 &&
+            reports(c, each->node, CANDIDATE_FIT, now_us))
+            return true;
+    return false;
+}
+
 static bool has_been(const struct coordinator *c, const struct map_candidate *candidate,
                      enum fitness fitness, uint64_t for_us)
 {
     const struct candidacy *state = &c->maps.candidacy[candidate->node];
-    return is_fresh(c, state) && state->fitness == fitness && state->term == candidate->term &&
-           state->heard_us - state->since_us >= for_us;
+    return is_fresh(state, c->now_us) && state->fitness == fitness &&
+           state->term == candidate->term && state->heard_us - state->since_us >= for_us;
 }
 
 /* The participant with the database's name is presumably the nearest to the server. */

@@ -347,9 +347,10 @@ static void step(struct once *o, const struct id_result *result)
     id_step(&o->machine, &now, result);
     if (result->of == ID_COMMITTING && o->machine.keeps_failure)
         o->attempt = o->earlier;
-    writer_u8(&cause, 0);
-    if (now.is_outage && o->machine.state == ID_DONE && o->machine.answer == ID_OUTAGE)
+    if (now.is_outage && o->machine.state == ID_DONE && o->machine.answer == ID_OUTAGE) {
+        writer_u8(&cause, 0);
         note_error(&o->attempt, ASSENT_UNREACHABLE, (const char *)cause.data);
+    }
     writer_free(&cause);
     switch (o->machine.state) {
     case ID_COMMITTING:

@@ -10,7 +10,7 @@
  * 3. A loss can discard a receipt, so an inquiry decides what a missing one means.
  * 4. Under overload, a request that can have no earlier copy is turned away without an outcome.
  *    For any other one, an abort is stored, unless that would use up an id that the caller chose.
- *    Without a quorum, the only copy of a block is turned away too, because nothing can be stored.
+ *    In an outage, the only copy of a block is turned away too, because nothing can be stored.
  * 5. A temporary failure leaves a block's branches prepared, and their rows locked. The block is
  *    repeated for a few seconds at most, and then aborts with the first reason.
  * 6. A commit is answered when its databases have confirmed it, or when its time has run out.
