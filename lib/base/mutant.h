@@ -73,6 +73,7 @@
     X(FOLLOWED_TXIDS_ALTERED, "a standby lists commits under other txids")                         \
     X(STANDBY_AWAITS_OPEN, "a standby waits although all participants have settled")               \
     X(RECOVERY_KEEPS_RECORD, "a standby's inquiries keep an old record open")                      \
+    X(SILENT_PEER_NOT_DESCRIBED, "a late standby never learns that it may adopt branches")         \
     X(ORPHAN_SETTLES_EARLY, "a record ends while a lost participant needs its outcome")            \
     X(PRIMARY_NOT_CLOSED, "the map that deposes a primary fences nothing")                         \
     X(COLLECTS_FROM_TOO_FEW, "a successor collects from less than a majority")                     \
@@ -261,6 +262,7 @@
     X(BASE_ADDS_TWICE, "a new master adds to a piece what is in it already") \
     X(BASE_ADDS_LOST, "a piece replaces what a new master has added since it was read") \
     X(REMOVED_NOT_REFUSED, "writes of a removed master are merged however old they are")           \
+    X(REMOVED_DENIES_LOST_WRITES, "a removed master says that it has sent all after a restore")    \
     X(REMOVED_RELAYS_NOT_AWAITED, "masters forget while a relay may bring older writes") \
     X(MASTER_DROPPED, "a silent master is dropped while one that leaves is there") \
     /* partial failures: tests/sim/progress must find these */                                     \
@@ -488,12 +490,21 @@
     X(POOL_FILLS_SERVER, "the pool leaves no connections for the server's other clients") \
     X(POOL_IGNORES_REFUSAL, "the pool asks a full server again at once") \
     X(POOL_LEAVES_LOST_SESSION, "the session of a lost connection is never ended") \
+    X(POOL_STANDBY_STAYS_COLD, "a standby opens its connections only when it takes over") \
+    X(POOL_URGENT_SCAN_INSPECTS, "blocks wait while a new owner inspects its server again") \
+    X(POOL_TRUSTS_ABANDONED_SCAN, "a scan from before a term replaces newer knowledge") \
     X(POOL_GATHERS_FOREVER, "ended jobs are held back for as long as others keep ending")
 
 /* test_ownership must find these. */
 #define OWNERSHIP_MUTANT_MAP(X) \
     X(ADOPTS_OWN_CONDEMNED, "an owner ignores its own rollback of an earlier term") \
     X(FORGOTTEN_ABORT_ROLLS_BACK, "an abort that the coordinator has forgotten fails its block")
+
+/* test_block_outage must find these. */
+#define OUTAGE_MUTANT_MAP(X) \
+    X(OUTAGE_KEEPS_BLOCK_WAITING, "a block keeps its locks although nothing can commit") \
+    X(OUTAGE_REFUSES_AT_ONCE, "a block fails while a coordinator only restarts") \
+    X(OUTAGE_REFUSES_COPY, "a block is told that nothing was done, although a copy can commit")
 
 /* These rules apply only to questions about a txid. test_verdict must find them. */
 #define TXID_MUTANT_MAP(X) \
@@ -542,7 +553,7 @@ enum mutant {
     MUTANT_MAP(MUTANT_ENUM) MUTANTS,
     DATABASE_SEED_MUTANT_MAP(MUTANT_ENUM) TXID_MUTANT_MAP(MUTANT_ENUM)
         OVERLOAD_MUTANT_MAP(MUTANT_ENUM) POOL_MUTANT_MAP(MUTANT_ENUM) RELAY_MUTANT_MAP(MUTANT_ENUM)
-            OWNERSHIP_MUTANT_MAP(MUTANT_ENUM)
+            OWNERSHIP_MUTANT_MAP(MUTANT_ENUM) OUTAGE_MUTANT_MAP(MUTANT_ENUM)
 #undef MUTANT_ENUM
 };
 

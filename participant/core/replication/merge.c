@@ -193,13 +193,15 @@ static hlc_ts others_settled(const struct participant *p)
 }
 
 /* M4. */
-static bool relay_is_needed(const struct participant *p, const struct master *relay)
+static bool is_absent(const struct participant *p, const struct master *m)
 {
-    if (!relay->covers)
-        return false;
-    const struct master *m = master_of(p, relay->of, 0);
     return m == NULL || p->up[m->node] == 0 || m->refused ||
            (m->ops == NULL && p->now_us - m->answered_us >= SILENT_US);
+}
+
+static bool relay_is_needed(const struct participant *p, const struct master *relay)
+{
+    return relay->covers && is_absent(p, master_of(p, relay->of, 0));
 }
 
 /* Up to when nobody has to keep a write for this master. One that goes forgets nothing more: it may
@@ -438,13 +440,17 @@ void merge_read_done(struct participant *p, const struct event_read_done *d)
         tell(p, m);
         return;
     }
+    const uint64_t request = m->question;
+    const bool is_incomplete = removed_may_lack_writes(p, m->node);
+    m->question = 0;
+    if (is_incomplete && d->results == NULL)
+        return;
     struct msg *answer = msg_new(MSG_MERGED, NULL);
-    answer->merged.request = m->question;
+    answer->merged.request = request;
     answer->merged.upto = d->reached.told;
-    answer->merged.settled = d->reached.ts != 0 ? 0 : m->told_settled;
+    answer->merged.settled = d->reached.ts != 0 || is_incomplete ? 0 : m->told_settled;
     answer->merged.ts = hlc_now(&p->clock, p->stamp_ms);
     answer->merged.ops = blob_ref(d->results);
-    m->question = 0;
     participant_send(p, m->node, answer);
 }
 
@@ -500,7 +506,7 @@ void merge_timer(struct participant *p)
     struct master *m;
     bool left = has_left(p, p->config.self);
     TAILQ_FOREACH (m, &p->merges.masters, link) {
-        if (m->left)
+        if (m->left && is_absent(p, m))
             removed_close(p, m);
         if (m->ops != NULL && !m->taking && !left && p->now_us >= m->again_us)
             take(p, m);

@@ -3,9 +3,11 @@
  * against a different remainder of the history, and their values would diverge.
  *
  *   M6  A master refuses writes that come directly from a removed master if they are not later than
- *       `closed`. That follows the watermark while the removed master is down or is being refused.
+ *       `closed`. That follows the watermark while the removed master is down, silent or refused.
  *   M7  A write that any master has admitted is taken by all, through relays. A relay's answer says
  *       how far its sender has closed, and nobody forgets writes beyond that.
+ *   M8  A removed master whose disk was restored does not fetch its lost writes again. It sends the
+ *       writes that it has, promises nothing, and then stays silent, so that the others ask relays.
  *
  * So a write is merged everywhere, against the whole history, or nowhere. */
 #include "participant/core/replication/removed.h"
@@ -16,7 +18,7 @@
  * the map and the watermark are durable, because no peer is connected at a start. */
 void removed_close(struct participant *p, struct master *m)
 {
-    if (p->maps_storing == 0 && m->ops == NULL && (p->up[m->node] == 0 || m->refused))
+    if (p->maps_storing == 0 && m->ops == NULL)
         m->closed = p->past.watermark;
 }
 
@@ -34,6 +36,18 @@ bool removed_needs_relays(const struct participant *p)
             return true;
     }
     return false;
+}
+
+bool removed_may_lack_writes(const struct participant *p, node_id asker)
+{
+    if (MUTANT(REMOVED_DENIES_LOST_WRITES))
+        return false;
+    for (int k = 0; k < p->holds; k++) {
+        const struct map_replica *own = own_master(p, k);
+        if (own != NULL && !replica_has_left(own) && map_replica(p->map, p->held[k], asker) != NULL)
+            return false;
+    }
+    return p->quarantine.rollback.incarnation != 0;
 }
 
 /* A master that was added later had no say in what the others forgot before it became full. */

@@ -679,6 +679,28 @@ static void a_restored_master_fetches_its_own_writes_from_every_other(void **sta
     assert_int_not_equal(asked(THIRD, SELF), 0);
 }
 
+/* Another master may have more of its writes than its disk has. */
+static void a_restored_master_that_has_left_never_says_that_it_has_sent_all(void **state)
+{
+    (void)state;
+    r.rollback = rollback_encode(
+        &(struct rollback){.stage = ROLLBACK_OVER, .incarnation = INCARNATION - 1, .map = 1});
+    begin_with((struct map_placement){.replicas = 2,
+                                      .replica = {{SELF, .state = REPLICA_OUT, .going = true},
+                                                  {OTHER, .state = REPLICA_FULL}}},
+               0);
+    store();
+    clear();
+    question(1, 0);
+    read_done(1, "own");
+    assert_int_equal(expect(EFFECT_SEND, MSG_MERGED)->msg->merged.settled, 0);
+    clear();
+    question(2, 1);
+    wait_us(2 * SECOND);
+    read_done(1, NULL);
+    assert_null(emitted(EFFECT_SEND, MSG_MERGED));
+}
+
 static void a_new_master_copies_again_after_a_loss_was_accepted(void **state)
 {
     (void)state;
@@ -767,6 +789,8 @@ int main(void)
                                   teardown),
         cmocka_unit_test_teardown(a_relay_says_up_to_when_it_refuses, teardown),
         cmocka_unit_test_teardown(the_last_master_forgets_though_a_removed_one_is_still_a_node,
+                                  teardown),
+        cmocka_unit_test_teardown(a_restored_master_that_has_left_never_says_that_it_has_sent_all,
                                   teardown),
         cmocka_unit_test_teardown(a_relay_with_fewer_prefixes_is_asked_last, teardown),
 #define NEW_TEST(name, setup) cmocka_unit_test_setup_teardown(name, setup, teardown)
