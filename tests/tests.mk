@@ -45,6 +45,7 @@ $(BUILD)/tests/unit/tools/test_redis_address: $(BUILD)/tools/sinks/redis_address
 $(BUILD)/tests/unit/tools/test_command_parse: $(addprefix $(BUILD)/tools/cli/,data/ops.o data/words.o)
 $(BUILD)/tests/unit/tools/test_command_shell: $(addprefix $(BUILD)/tools/cli/,data/ops.o data/words.o shell/line.o)
 $(BUILD)/tests/unit/tools/test_command_zipf: $(BUILD)/tools/cli/bulk/zipf.o
+$(BUILD)/tests/unit/tools/test_block_outage: $(BUILD)/planted/tools/gateway/ids/machine.o $(BUILD)/tools/gateway/ids/inquiry.o
 $(BUILD)/tests/unit/lib/test_verdict: $(BUILD)/planted/lib/cluster/verdict.o
 $(BUILD)/tests/unit/lib/test_relay: $(addprefix $(BUILD)/planted/,lib/wire/relay.o clients/c/request/bypass.o)
 $(BUILD)/tests/unit/participant/test_pool_policy: $(BUILD)/planted/participant/database/policy.o

@@ -284,6 +284,8 @@ static bool batch_may_begin(const struct policy *p)
 
 static uint32_t warm_connections(const struct policy *p)
 {
+    if (MUTANT(POOL_STANDBY_STAYS_COLD))
+        return 0;
     return p->mark_rows.n > 0 ? MAX(MIN(p->warm, p->allowed / 2), WARM_CONNECTIONS_MIN) : 0;
 }
 
@@ -376,6 +378,15 @@ static struct member *old_enough(struct policy *p, struct member *m, struct job 
     return NULL;
 }
 
+/* Counts the scan, and returns whether it also inspects the server's settings. */
+static bool takes_inspection(struct policy *p, const struct scan_job *scan)
+{
+    bool is_urgent = scan->urgent;
+    if (MUTANT(POOL_URGENT_SCAN_INSPECTS))
+        is_urgent = false;
+    return !p->sound || (!is_urgent && (p->inspect_in == 0 || --p->inspect_in == 0));
+}
+
 bool policy_assign(struct policy *p, struct assignment *out)
 {
     struct member *m = next_idle(p);
@@ -404,8 +415,7 @@ bool policy_assign(struct policy *p, struct assignment *out)
     if (m->runs_batch)
         p->batch_began_us = p->now_us;
     if (out->job != NULL && out->job->kind == JOB_SCAN)
-        out->inspects = !p->sound || (!job_scan(out->job)->urgent &&
-                                      (p->inspect_in == 0 || --p->inspect_in == 0));
+        out->inspects = takes_inspection(p, job_scan(out->job));
     return true;
 }
 
@@ -448,7 +458,7 @@ static void take_room(struct policy *p, struct server_room *room)
 
 void policy_scanned(struct policy *p, struct job *scan, struct facts *facts)
 {
-    if (job_scan(scan)->abandoned)
+    if (!MUTANT(POOL_TRUSTS_ABANDONED_SCAN) && job_scan(scan)->abandoned)
         return;
     take_facts(p, scan, facts);
     p->warm = MAX(MIN(job_scan(scan)->listed / 2, WARM_CONNECTIONS_MAX), MAX(p->warm, 1) - 1);

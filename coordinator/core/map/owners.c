@@ -35,6 +35,8 @@ void owners_report(struct coordinator *c, const struct event *e)
             continue;
         if (c->up[other->node] != 0)
             coordinator_send(c, other->node, msg_ref(e->msg));
+        if (MUTANT(SILENT_PEER_NOT_DESCRIBED))
+            continue;
         /* The sender may have started too late to hear that it can adopt the other's branches. */
         if (report.yields && last->yields &&
             (c->up[other->node] == 0 || !is_fresh(last, c->now_us)))

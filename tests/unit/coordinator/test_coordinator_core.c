@@ -15,6 +15,7 @@
 #include "coordinator/core/core.h"
 #include "coordinator/core/record.h"
 #include "lib/protocol/causes/released.h"
+#include "lib/protocol/sql/candidate.h"
 #include "lib/wire/ops_codec.h"
 
 #define SECOND       UINT64_C(1000000)
@@ -34,6 +35,7 @@ static struct {
     uint64_t back_ms; /* by how much the wall clock was set back */
     struct node_set databases;
     uint32_t places;
+    const struct map *map;
 } r;
 
 static const struct participants two = {.n = 2, .id = {P1, P2}};
@@ -146,6 +148,8 @@ static void create(int coordinators)
         participant[i] = (node_id)(P1 + i);
     config.participant = participant;
     config.databases = r.databases;
+    config.map = r.map;
+    r.map = NULL;
     r.databases = (struct node_set){0};
     r.places = 0;
     r.c = coordinator_new(&config);
@@ -1690,6 +1694,28 @@ static void clocks_of_participants_do_not_count(void **state)
 
 #define TEST(name) cmocka_unit_test_teardown(name, teardown)
 
+static void report_fit(node_id node)
+{
+    clear();
+    receive(node, candidate_report_msg(&(struct candidate_report){
+                      .node = node, .fitness = CANDIDATE_FIT, .incarnation = 3, .yields = true}));
+}
+
+static void a_standby_that_starts_after_its_owner_has_died_hears_that_it_may_adopt(void **state)
+{
+    (void)state;
+    struct map_candidate candidate[] = {{.node = P1, .database = P1, .term = FIRST_TERM},
+                                        {.node = P2, .database = P1}};
+    r.map = &(struct map){.number = 1, .candidates = 2, .candidate = candidate};
+    begin(3);
+    report_fit(P1);
+    report_fit(P2);
+    assert_int_equal(sent_n(MSG_CANDIDATE, P2), 0);
+    peer(EVENT_PEER_DOWN, P1, 3);
+    report_fit(P2);
+    assert_int_equal(sent_n(MSG_CANDIDATE, P2), 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -1751,6 +1777,7 @@ int main(void)
         TEST(records_replayed_after_finished_change_nothing),
         TEST(the_only_coordinator_commits_what_was_voted_for_and_not_an_abort_of_the_whole),
         TEST(clocks_of_participants_do_not_count),
+        TEST(a_standby_that_starts_after_its_owner_has_died_hears_that_it_may_adopt),
     };
     return cmocka_run_group_tests_name("coordinator core", tests, NULL, NULL);
 }

@@ -363,8 +363,14 @@ static void note_block_failure(struct id_machine *m, const struct id_context *no
 static bool meets_outage(const struct id_machine *m, const struct id_context *now,
                          const struct id_result *r)
 {
+    if (MUTANT(OUTAGE_KEEPS_BLOCK_WAITING))
+        return false;
+    if (!MUTANT(OUTAGE_REFUSES_COPY) && !is_only_copy(&m->request))
+        return false;
     if (!assent_retryable(r->status))
         return false;
+    if (MUTANT(OUTAGE_REFUSES_AT_ONCE))
+        return true;
     if (now->is_outage && (m->is_final || now->outage_lasts))
         return true;
     return r->attempt.lacks_quorum && now->now_us - m->failed_us >= QUORUM_PATIENCE_US;
@@ -386,8 +392,7 @@ static void on_failed(struct id_machine *m, const struct id_context *now, const 
         now->wall_ms <= MAX(m->inquired_ms, m->request.made_ms) + ID_REPEAT_MS;
     if (assent_maybe_committed(r->status))
         answer(m, ID_FAILED);
-    else if (of_block && is_new_block(&m->request) && is_only_copy(&m->request) &&
-             meets_outage(m, now, r))
+    else if (of_block && is_new_block(&m->request) && meets_outage(m, now, r))
         answer(m, ID_OUTAGE);
     else if (is_as_safe_as_first || (m->has_read && is_turned_away(m)))
         retry_failure(m, now); /* A refusal stores nothing, so it needs no second inquiry. */
