@@ -254,6 +254,7 @@ struct holder {
 struct holders {
     size_t n;
     struct holder *holder;
+    uint64_t asked_us; /* When the query of the last sample was sent. */
 };
 
 /* A transaction that has only been seen waiting may hold nothing yet. */
@@ -266,7 +267,7 @@ static void note_holders(struct holders *h, char *rows, int database, uint64_t n
             i++;
         if (i == h->n && strcmp(rest, "\t1") != 0) {
             h->holder = xrealloc(h->holder, (h->n + 1) * sizeof *h->holder);
-            h->holder[h->n++] = (struct holder){id, {now_us, now_us, database, 0}};
+            h->holder[h->n++] = (struct holder){id, {now_us, now_us, database, 0, h->asked_us}};
         }
         if (i < h->n)
             h->holder[i].span.end_us = now_us;
@@ -300,6 +301,7 @@ static void *watch_locks(void *arg)
     const struct server *server = &w->monitor->server[w->database];
     struct holders holders = {0};
     for (uint64_t previous_us = 0; !w->monitor->stops;) {
+        const uint64_t asked_us = chaos_now_us();
         char *rows = sql_session_run(&w->session, server_locks_query(server), LOOK_MS);
         if (rows != NULL) {
             const uint64_t now_us = chaos_now_us();
@@ -307,6 +309,7 @@ static void *watch_locks(void *arg)
             /* One sample can miss a transaction at the moment of its prepare. */
             end_holders(w->monitor, &holders, previous_us);
             previous_us = now_us;
+            holders.asked_us = asked_us;
         }
         chaos_sleep_us(rows == NULL ? RECONNECT_US : server_locks_pause_us(server));
     }

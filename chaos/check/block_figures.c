@@ -7,7 +7,6 @@
 
 #define REASONS_MAX   32
 #define REASONS_SHOWN 3
-#define OPEN_BLOCK_US 1000000u /* A block may take this long to reach its last database. */
 
 const char *block_period_name(const struct block_period *p)
 {
@@ -84,6 +83,16 @@ static uint64_t longest_pause_us(const struct block_history *h, int datacenter, 
     return MAX(longest_us, end_us - from_us);
 }
 
+/* Returns how long a drain had to wait for the transactions that held locks at its start. */
+static uint64_t open_at_drain_us(const struct block_history *h, const struct fault *f)
+{
+    uint64_t end_us = f->begin_us;
+    for (size_t i = 0; i < h->spans && f->kind == FAULT_DRAIN; i++)
+        if (h->span[i].begin_us <= f->begin_us)
+            end_us = MAX(end_us, h->span[i].end_us);
+    return MIN(end_us - f->begin_us, f->took_us);
+}
+
 static void measure_period(const struct block_run *run, struct block_period *p)
 {
     const struct block_history *h = run->history;
@@ -113,11 +122,11 @@ static void measure_period(const struct block_run *run, struct block_period *p)
         const struct lock_span *span = &h->span[i];
         if (span->begin_us < end_us && span->end_us >= p->from_us)
             p->locked_us = MAX(p->locked_us, MIN(span->end_us, end_us) - span->begin_us);
-        if (p->fault != NULL && span->begin_us >= p->from_us + OPEN_BLOCK_US &&
-            span->prepared_us != 0 && span->prepared_us < MIN(p->fault->end_us, end_us))
+        if (p->fault != NULL && span->absent_us >= p->from_us && span->prepared_us != 0 &&
+            span->prepared_us < MIN(p->fault->end_us, end_us))
             p->prepared_us = MAX(p->prepared_us, MIN(span->end_us, end_us) - span->prepared_us);
     }
-    p->took_us = p->fault == NULL ? 0 : p->fault->took_us;
+    p->took_us = p->fault == NULL ? 0 : p->fault->took_us - open_at_drain_us(h, p->fault);
 }
 
 static uint64_t next_fault_us(const struct block_run *run, int after, uint64_t from_us)

@@ -30,6 +30,7 @@ struct lock_span {
     uint64_t begin_us, end_us;
     int database;
     uint64_t prepared_us; /* When it was first seen prepared, or 0. */
+    uint64_t absent_us;   /* It certainly held no lock yet at this time. */
 };
 
 /* The ids in one database, as attempt_id_normalize() leaves them. */

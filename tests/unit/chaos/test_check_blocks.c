@@ -219,8 +219,8 @@ static void a_fault_is_charged_until_the_next_one_begins(void **state)
     print(f, 5000, "attempt e committed");
     print(f, 6500, "attempt f committed")->late_in = 2;
     f->h.span = xcalloc(f->h.spans = 2, sizeof *f->h.span);
-    f->h.span[0] = (struct lock_span){950 * MS, 4950 * MS, SHOP, 0};
-    f->h.span[1] = (struct lock_span){9900 * MS, 30000 * MS, SHOP, 0};
+    f->h.span[0] = (struct lock_span){950 * MS, 4950 * MS, SHOP, 0, 0};
+    f->h.span[1] = (struct lock_span){9900 * MS, 30000 * MS, SHOP, 0, 0};
     judge(f, NULL);
     const struct block_period *p = f->figures.period;
     assert_int_equal(p[0].committed, 1);
@@ -261,9 +261,9 @@ static void each_limit_holds_at_its_figure_and_fails_below_it(void **state)
     print(f, 1200, "attempt b unknown");
     print(f, 3000, "attempt good committed 9000")->late_in = 1;
     f->h.span = xcalloc(f->h.spans = 3, sizeof *f->h.span);
-    f->h.span[0] = (struct lock_span){2100 * MS, 2400 * MS, LEDGER, 2200 * MS};
-    f->h.span[1] = (struct lock_span){1990 * MS, 2280 * MS, LEDGER, 2010 * MS};
-    f->h.span[2] = (struct lock_span){2990 * MS, 3280 * MS, LEDGER, 3010 * MS};
+    f->h.span[0] = (struct lock_span){1100 * MS, 1400 * MS, LEDGER, 1200 * MS, 1000 * MS};
+    f->h.span[1] = (struct lock_span){1010 * MS, 1300 * MS, LEDGER, 1020 * MS, 990 * MS};
+    f->h.span[2] = (struct lock_span){2990 * MS, 3280 * MS, LEDGER, 3010 * MS, 2900 * MS};
     f->fault[0].took_us = 600 * MS;
     f->limit[LIMIT_LATE] = 1;
     for (enum limit i = 0; i < LIMITS; i++) {
@@ -273,6 +273,19 @@ static void each_limit_holds_at_its_figure_and_fails_below_it(void **state)
         *limit = figure[i];
         assert_string_equal(judge(f, NULL), "HHHHH");
     }
+}
+
+static void a_drain_counts_from_the_end_of_the_transactions_that_were_open(void **state)
+{
+    struct fixture *f = *state;
+    strike(f, 1000, 5000);
+    f->fault[0].kind = FAULT_DRAIN;
+    f->fault[0].took_us = 3000 * MS;
+    f->h.span = xcalloc(f->h.spans = 2, sizeof *f->h.span);
+    f->h.span[0] = (struct lock_span){900 * MS, 1400 * MS, LEDGER, 0, 0};
+    f->h.span[1] = (struct lock_span){1100 * MS, 3900 * MS, LEDGER, 0, 0};
+    judge(f, NULL);
+    assert_int_equal(f->figures.period[1].took_us, 2600 * MS);
 }
 
 static void a_limit_without_its_figure_is_unjudged(void **state)
@@ -321,6 +334,7 @@ int main(void)
         TEST(a_fault_is_charged_until_the_next_one_begins),
         TEST(the_pause_is_that_of_the_worst_instance_that_was_left_running),
         TEST(each_limit_holds_at_its_figure_and_fails_below_it),
+        TEST(a_drain_counts_from_the_end_of_the_transactions_that_were_open),
         TEST(a_limit_without_its_figure_is_unjudged),
         TEST(a_block_is_compared_with_separate_commits_before_the_faults),
     };
