@@ -15,10 +15,12 @@ bool maria_is_listed(const struct mariadb *m, MYSQL_RES *rows, const struct sql_
     return false;
 }
 
-/* A scan gets the prepared transactions. Returns whether the job's own is among them. */
+/* A scan gets the prepared transactions. Returns whether the job's own is among them. The job fails
+ * on a replica. */
 static bool list_prepared(struct mariadb *m, struct job *job)
 {
-    MYSQL_RES *rows = maria_query(m, job, "XA RECOVER");
+    maria_is_primary_before(m, job, "XA RECOVER");
+    MYSQL_RES *rows = maria_next_rows(m, job);
     for (MYSQL_ROW row;
          job->kind == JOB_SCAN && rows != NULL && (row = mysql_fetch_row(rows)) != NULL;)
         job_found(job, bytes_of(row[DATA], mysql_fetch_lengths(rows)[DATA]), true);
@@ -30,7 +32,7 @@ static bool list_prepared(struct mariadb *m, struct job *job)
 /* "No such thing" is also the answer while another session has it in hand. */
 void maria_find_fate(struct mariadb *m, struct job *job)
 {
-    if (job_finish(job)->fate == FATE_UNKNOWN && maria_is_primary(m, job) && list_prepared(m, job))
+    if (job_finish(job)->fate == FATE_UNKNOWN && list_prepared(m, job))
         job_fail(job, ASSENT_UNREACHABLE, "another session on the server still owns it%s",
                  job->branch ? ": prepare branches as 'assent help branch' shows" : "");
     if (job->status != ASSENT_OK || job->proof.kind == PROOF_NONE)
@@ -62,8 +64,7 @@ static void find_room(struct mariadb *m, struct job *job)
 void maria_scan(struct connection *c, struct job *job)
 {
     struct scan_job *scan = job_scan(job);
-    if (maria_is_primary(maria_of(c), job))
-        list_prepared(maria_of(c), job);
+    list_prepared(maria_of(c), job);
     for (uint32_t i = 0; i < scan->witnesses && job->status == ASSENT_OK; i++)
         maria_check_witness(maria_of(c), job, &scan->witness[i]);
     if (scan->room.wanted && job->status == ASSENT_OK)

@@ -98,6 +98,17 @@ MYSQL_RES *maria_query(struct mariadb *m, struct job *job, const char *format, .
     return rows;
 }
 
+MYSQL_RES *maria_next_rows(struct mariadb *m, struct job *job)
+{
+    MYSQL_RES *rows = mysql_next_result(m->conn) == 0 ? mysql_store_result(m->conn) : NULL;
+    if (job->status == ASSENT_OK && rows == NULL)
+        maria_fail(m, job, false);
+    if (job->status == ASSENT_OK)
+        return rows;
+    mysql_free_result(rows);
+    return NULL;
+}
+
 unsigned long long maria_number(MYSQL_RES *rows)
 {
     MYSQL_ROW row = rows == NULL ? NULL : mysql_fetch_row(rows);

@@ -67,14 +67,21 @@ __attribute__((format(printf, 2, 3))) bool maria_command(struct mariadb *m, cons
 /* Returns NULL if the job has failed. */
 __attribute__((format(printf, 3, 4))) MYSQL_RES *maria_query(struct mariadb *m, struct job *job,
                                                              const char *format, ...);
+/* Returns the rows of the message's next statement, or NULL if the job has failed, also earlier. */
+MYSQL_RES *maria_next_rows(struct mariadb *m, struct job *job);
 /* Frees the rows, and returns their first value as a number. Returns 0 if there is none. */
 unsigned long long maria_number(MYSQL_RES *rows);
 /* Returns whether the server has this global variable, with any value but `usual`. */
 bool maria_differs(struct mariadb *m, struct job *job, const char *variable, const char *usual);
 
 /* setup.c */
-/* Fails the job if the server is read-only. */
-bool maria_is_primary(struct mariadb *m, struct job *job);
+/* Fails the job if the server is read-only. `statement` travels in the same message, unless it is
+ * empty. The caller must then call maria_next_rows(), whatever the result. */
+bool maria_is_primary_before(struct mariadb *m, struct job *job, const char *statement);
+static inline bool maria_is_primary(struct mariadb *m, struct job *job)
+{
+    return maria_is_primary_before(m, job, "");
+}
 struct connection *maria_connect(const struct setup *setup, struct job *job);
 void maria_close(struct connection *c);
 void maria_identify(struct connection *c, struct job *job, struct identity *out);
