@@ -5,14 +5,17 @@
 #include "participant/database/adapter/state/ownership.h"
 #include "participant/database/adapter/state/scan_schedule.h"
 
-/* Applications continue to prepare under the names that they have already got. */
-#define QUIET_US 2000000u
+/* Applications continue to prepare under the names that they have already got. A drain therefore
+ * lasts for a while, and ends with a time in which nothing is prepared. */
+#define LASTS_US 2000000u
+#define QUIET_US 1000000u
 #define LOST_US  5000000u
 
 struct drain {
     uint64_t answered_us; /* When a scan last succeeded at this URL, or 0. */
+    uint64_t began_us;    /* Since when the owner has watched the drained database, or 0. */
     uint64_t quiet_us;    /* Since when nothing has been prepared, or 0. */
-    uint32_t file;        /* The `described` of the map under which that time counts. */
+    uint32_t file;        /* The `described` of the map under which these times count. */
 };
 
 static uint32_t file_of(const struct adapter *a)
@@ -62,10 +65,13 @@ void drain_scan_ended(struct adapter *a)
     const bool answers = restore_point_server_is_usable(a);
     if (answers)
         d->answered_us = a->now_us;
-    if (!order.drained || order.moves || !answers || !ownership_is_owner(a) ||
-        count_unfinished(a, false) > 0)
+    if (!order.drained || order.moves || !answers || !ownership_is_owner(a))
+        d->began_us = 0;
+    else if (d->began_us == 0 || d->file != file_of(a))
+        d->began_us = a->now_us;
+    if (d->began_us == 0 || count_unfinished(a, false) > 0)
         d->quiet_us = 0;
-    else if (d->quiet_us == 0 || d->file != file_of(a))
+    else if (d->quiet_us == 0)
         d->quiet_us = a->now_us;
     d->file = file_of(a);
     if (!order.moves || !may_move(a, answers))
@@ -79,8 +85,9 @@ void drain_scan_ended(struct adapter *a)
 
 bool drain_is_complete(const struct adapter *a)
 {
-    return context_drain_order(a).drained && a->drain->quiet_us != 0 &&
-           a->drain->file == file_of(a) && a->drain->answered_us - a->drain->quiet_us >= QUIET_US;
+    const struct drain *d = a->drain;
+    return context_drain_order(a).drained && d->quiet_us != 0 && d->file == file_of(a) &&
+           d->answered_us >= d->began_us + LASTS_US && d->answered_us >= d->quiet_us + QUIET_US;
 }
 
 void drain_status(const struct adapter *a, struct status *status)
