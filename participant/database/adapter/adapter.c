@@ -313,8 +313,10 @@ static void on_effect(struct adapter *a, struct effect *effect, bool heard)
     } else {
         TAILQ_INSERT_TAIL(a->effects, effect, link);
     }
-    if (kind == RECORD_MAP_CHOSEN)
+    if (kind == RECORD_MAP_CHOSEN) {
         takeover_follow_map(a);
+        drain_follow_map(a);
+    }
 }
 
 static void take_effects(struct adapter *a, bool heard)

@@ -58,6 +58,12 @@ static bool may_move(struct adapter *a, bool answers)
     return a->drain->answered_us == 0 || a->now_us - a->drain->answered_us >= LOST_US;
 }
 
+void drain_follow_map(struct adapter *a)
+{
+    if (context_is_draining(a) && a->drain->file != file_of(a))
+        scan_schedule_in(a, 0);
+}
+
 void drain_scan_ended(struct adapter *a)
 {
     struct drain *d = a->drain;

@@ -2,8 +2,9 @@
  * that the connections do not use yet. The file is the only durable state of a drain.
  *
  *   R1  During a drain, no new transaction gets a prepared vote. Its branches are rolled back.
- *   R2  A drain is complete once there has been neither a transaction nor an orphan for QUIET_US
- *       under one cluster file, because a resume and a new drain can both fall between two scans.
+ *   R2  A drain is complete once it has lasted for LASTS_US, and there has been neither a
+ *       transaction nor an orphan for QUIET_US. It must last under one cluster file, because a
+ *       resume and a new drain can both fall between two scans.
  *   R3  The connections move only when the old server has nothing left to finish, or is lost. */
 #ifndef PARTICIPANT_DATABASE_ADAPTER_RECOVERY_DRAIN_H
 #define PARTICIPANT_DATABASE_ADAPTER_RECOVERY_DRAIN_H
@@ -12,6 +13,7 @@
 
 /* Fails the job of a new transaction during a drain, and returns whether it did. */
 bool drain_refuses(struct adapter *a, struct transaction *t);
+void drain_follow_map(struct adapter *a);
 void drain_scan_ended(struct adapter *a);
 bool drain_is_complete(const struct adapter *a);
 /* Returns whether a scan has succeeded at the URL that the connections use. */
