@@ -26,6 +26,7 @@ const maxBodyBytes = 64 << 20
 const (
 	minPatience = 500 * time.Millisecond // However short its branch timeout is, a block waits this long for a response.
 	urgentPause = 100 * time.Millisecond
+	outageLimit = 5 * time.Second // A block may hold locks, so it waits only this long for a cluster that cannot commit.
 )
 
 type gateway struct {
@@ -300,8 +301,8 @@ func (r *request) isAnswer(status int, body []byte) bool {
 // call repeats the request, from gateway to gateway, until it has an answer or the time is over.
 func (c *Client) call(ctx context.Context, r *request, answer any) error {
 	failure := &Error{Kind: ErrUnavailable, Reason: "CANCELLED", Message: "the context has ended"}
-	tries, attempts := c.newRetry(), 0
-	tries.end, tries.urgentUntil = tries.end.Add(-r.waited), time.Now().Add(r.within)
+	tries, attempts, began := c.newRetry(), 0, time.Now()
+	tries.end, tries.urgentUntil = tries.end.Add(-r.waited), began.Add(r.within)
 	for g := c.choose(nil); g != nil && ctx.Err() == nil; g = tries.waitForGateway(ctx, c) {
 		limit := max(min(time.Until(tries.end), c.timeout/3, 299*time.Second), time.Millisecond)
 		if r.brief {
@@ -314,6 +315,9 @@ func (c *Client) call(ctx context.Context, r *request, answer any) error {
 			return nil
 		}
 		if tries.isFinal(c, g, failure) || failure.RetryAfter > 0 && (r.brief || !tries.awaitQueue(c, failure)) {
+			break
+		}
+		if r.within > 0 && r.method == http.MethodPost && failure.Reason == "UNREACHABLE" && time.Since(began) >= outageLimit {
 			break
 		}
 		if r.caller != nil && r.caller.Err() != nil && !r.inDoubt {

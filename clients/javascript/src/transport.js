@@ -12,6 +12,7 @@ const BODY_LENGTH_MAX = 64 << 20; // beyond it a gateway hangs up before its ref
 const PROBE_MS = 2000;
 const PATIENCE_MS_MIN = 500; // However short its branch timeout is, a block waits this long for a response.
 const URGENT_PAUSE_MS = 100;
+const OUTAGE_MS = 5000; // A block may hold locks, so it waits only this long for a cluster that cannot commit.
 const FAILURES = ["aborted", "refused", "unknown", "mixed"];
 
 // These errors occur before a request is sent. Other TLS errors, such as a corrupt record, can occur after it.
@@ -239,6 +240,8 @@ export class Transport {
       if (json.reason === "TLS" && !repeated && tried.size === this.urls.length) throw new Refused({ ...json, id });
       failure = json;
       if (json.reason === "FORGOTTEN") break;
+      const isOutage = json.reason === "UNREACHABLE" && performance.now() - first >= OUTAGE_MS;
+      if (isOutage && withinMs > 0 && method === "POST") throw new Refused(json);
       if (json.status === "refused" && json.retry_after && !repeated) {
         delivery.possible = false;
         if (!isWorthRepeating(json, first + timeoutMs - performance.now())) break;

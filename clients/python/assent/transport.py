@@ -24,6 +24,7 @@ BRIEF_SECONDS = 0.1  # An exchange waits one second longer than it asks the gate
 PROBE_SECONDS = 2.0
 PATIENCE_SECONDS_MIN = 0.5  # However short its branch timeout is, a block waits this long for a response.
 URGENT_PAUSE_SECONDS = 0.1
+OUTAGE_SECONDS = 5.0  # A block may hold locks, so it waits only this long for a cluster that cannot commit.
 BODY_BYTES_MAX = 64 << 20  # beyond it a gateway hangs up before its refusal can be read
 
 
@@ -249,7 +250,8 @@ class Transport:
                 raise Aborted(failure)
             if failure.get("status") == "mixed":
                 raise Mixed(failure)
-            if reason == "FORGOTTEN":
+            is_outage = reason == "UNREACHABLE" and time.monotonic() - first >= OUTAGE_SECONDS
+            if reason == "FORGOTTEN" or (is_outage and within and method == "POST"):
                 break
             if failure.get("status") == "refused" and "retry_after" in failure and not (repeated and decides):
                 if not is_worth_repeating(failure, first + timeout - time.monotonic()):

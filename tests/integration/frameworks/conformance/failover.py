@@ -17,6 +17,7 @@ DEADLINE = int(os.environ["DEADLINE"])
 ATTEMPT_SECONDS = DEADLINE / 3  # Other requests than a block's wait this long for a silent gateway.
 WITHIN_MS = 2000
 STOPPING = b'{"status": "unknown", "reason": "STOPPING", "message": "from the test"}'
+NO_QUORUM = b'{"status": "refused", "reason": "UNREACHABLE", "message": "from the test"}'
 TRANSFER = ["row ledger", "put", "return committed"]
 one_at_a_time = threading.Lock()  # On a slow machine, a package also repeats a request that was not lost.
 
@@ -36,7 +37,9 @@ class Handler(BaseHTTPRequestHandler):
         if fault and self.command == "PUT":
             front.relay.commits.append((self.path.rpartition("/")[2], self.headers["Idempotency-Age"]))
         with suppress(OSError):
-            if fault == "stopping":
+            if fault == "no quorum":
+                self.answer(503, NO_QUORUM, "Retry-After: 1\r\n")
+            elif fault == "stopping":
                 self.answer(503, STOPPING, f"Retry-After: {DEADLINE}\r\n")
             elif fault:
                 self.wfile.write(b"HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n{" * (fault == "stalled"))
@@ -71,7 +74,7 @@ class Front(ThreadingHTTPServer):
         background(self.serve_forever)
 
     def fail(self, fault: str, target: str = "", lasts: bool = False) -> None:
-        """The fault is silent, stalled or stopping, and strikes the next request that begins with `target`."""
+        """The fault is silent, stalled, stopping or no quorum. It strikes the next request that begins with `target`."""
         self.fault, self.target, self.lasts = fault, target, lasts
 
 
@@ -86,9 +89,9 @@ class Failover:
         self.new_trial().run(["raise failed"])
         self.new_trial().adapter.ask("gateways", str(WITHIN_MS), *urls)
 
-    def run(self, *steps: str) -> None:
+    def run(self, *steps: str, ending: list[str] = TRANSFER) -> None:
         self.near.timeouts, self.far.timeouts, began = [], [], time.monotonic()
-        self.faults += self.new_trial().run([*steps, *TRANSFER])
+        self.faults += self.new_trial().run([*steps, *ending])
         if time.monotonic() - began >= ATTEMPT_SECONDS:
             self.faults.append("the block has waited for the gateway")
 
@@ -124,6 +127,13 @@ class Failover:
         self.near.fail("stalled", "GET")
         self.run("relay unconfirmed")
 
+    def no_quorum(self) -> None:
+        self.connect(self.near.url, self.far.url)
+        for front in self.near, self.far:
+            front.fail("no quorum", "POST /v1/branches", lasts=True)
+        self.run("refusable", "try ledger INSERT INTO trial VALUES ('ID')", ending=["return failed", "branches none"])
+        self.far.fail("")
+
     def silent_handshake(self) -> None:
         with socket.create_server(("127.0.0.1", 0)) as hole:
             self.connect(f"https://127.0.0.1:{hole.getsockname()[1]}", self.far.url)
@@ -139,6 +149,7 @@ class Failover:
                 lambda: self.eventually(self.returns_to_near, "the client stays with the second gateway"),
             "a request whose response stalls is repeated on a new connection": self.only_gateway,
             "a block leaves a gateway that is silent in the TLS handshake": self.silent_handshake,
+            "a block is refused long before the client's timeout if no gateway has a quorum": self.no_quorum,
         }
         for name, check in checks.items():
             self.faults = []

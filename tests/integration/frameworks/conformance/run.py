@@ -199,7 +199,8 @@ class Trial:
         relay.impaired = next((step[9:] for step in steps if step.startswith("impaired ")), "")
         self.logged = LOG.stat().st_size
         snapshot = next((step[9:] for step in steps if step.startswith("snapshot")), None)
-        if (self.expect(["ok"], "begin") if snapshot is None else self.begin_snapshot(snapshot)) == "ok":
+        begins = ["ok", "failed"] if "refusable" in steps else ["ok"]
+        if (self.expect(begins, "begin") if snapshot is None else self.begin_snapshot(snapshot)) == "ok":
             for step in steps:
                 self.step(*step.replace("ID", self.id).split(" ", 2))
         if self.late and not self.late.has_overlapped:
@@ -241,7 +242,7 @@ class Trial:
 
     def step(self, verb, *rest):
         match verb:
-            case "needs" | "open" | "kill" | "down" | "snapshot" | "distant" | "in-prepare" | "impaired":
+            case "needs" | "open" | "kill" | "down" | "snapshot" | "distant" | "in-prepare" | "impaired" | "refusable":
                 pass
             case _ if verb in MODES:
                 pass

@@ -16,6 +16,7 @@ final class Attempts {
     /** However short its branch timeout is, a block waits this long for a response. */
     private static final long PATIENCE_MILLIS_MIN = 500;
     private static final long URGENT_PAUSE_MILLIS = 100;
+    private static final Duration OUTAGE_LIMIT = Duration.ofSeconds(5);
 
     private final long start = System.nanoTime();
     private final long deadline;
@@ -52,6 +53,11 @@ final class Attempts {
 
     boolean isUrgent() {
         return System.nanoTime() - start < within.toNanos();
+    }
+
+    /** A block may hold locks, so it waits only briefly for a cluster that cannot commit. */
+    boolean endsInOutage() {
+        return isForBlock() && System.nanoTime() - start >= OUTAGE_LIMIT.toNanos();
     }
 
     /** Returns how long to wait for a gateway that has this timeout. It then reports the cause itself. */

@@ -213,7 +213,8 @@ final class Transport {
                     throw new AbortedException(failure, id);
                 } else if (answer.path("status").asText().equals("mixed")) {
                     throw new MixedException(failure, id);
-                } else if (reason.equals("FORGOTTEN")) {
+                } else if (reason.equals("FORGOTTEN")
+                        || reason.equals("UNREACHABLE") && method.equals("POST") && attempts.endsInOutage()) {
                     break;
                 } else if (isTurnedAway(answer) && !mayHaveDecided) {
                     if (attempts.persists() && attempts.awaitQueue(this, answer)) {
