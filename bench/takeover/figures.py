@@ -64,14 +64,14 @@ def periods_of(part: str, number: int) -> list[Any]:
 
 
 def show_failures(title: str, periods: list[Any]) -> None:
-    show(f"{title}: failed blocks", [period["failed"] + period["unknown"] for period in periods])
+    show(f"{title}: failed blocks", [period["failed"] + period["unknown"] for period in periods], most=0)
     print("    by round:", "; ".join(period["reasons"] or "none" for period in periods))
 
 
 def show_handovers() -> None:
     for way, number in ("away", 1), ("back", 3):
         periods = periods_of("handover", number)
-        show(f"Handover {way}: pause, s", [period["pause_us"] / 1e6 for period in periods], most=2)
+        show(f"Handover {way}: pause, s", [period["pause_us"] / 1e6 for period in periods], most=1)
         show_failures(f"Handover {way}", periods)
 
 
@@ -89,7 +89,7 @@ def show_losses() -> None:
     locked = [period["locked_us"] / 1e6 for period in periods]
     show("Loss: until a new block commits, s", resumed)
     show("Loss: longest time for which a row is locked, s", locked)
-    show("Loss: the longer of both, s", [max(pair) for pair in zip(resumed, locked, strict=True)], most=5)
+    show("Loss: the longer of both, s", [max(pair) for pair in zip(resumed, locked, strict=True)], most=4)
     show_failures("Loss", periods)
 
 

@@ -2,7 +2,7 @@
 
     setup         creates the accounts.
     blocks        runs all clients until it is stopped, and prints a line for each attempt.
-    idle          waits until it is stopped.
+    idle          commits one block, without which the harness gives no verdict, and waits until it is stopped.
     check         exits with 1 if the total is wrong. The next two commands end with this check.
     counts        writes the work for one client's blocks, and that of the idle cluster, to $CHAOS_DIR/figures.json.
     rate SECONDS  writes the blocks per second of all clients to that file.
@@ -135,6 +135,7 @@ match sys.argv[1:]:
     case ["blocks"]:
         list(ThreadPoolExecutor(CLIENTS).map(print_blocks, range(CLIENTS)))
     case ["idle"]:
+        latency(1)
         signal.pause()
     case ["check"]:
         check()
