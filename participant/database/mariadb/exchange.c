@@ -1,6 +1,7 @@
 /* One message has a decision and then a transaction, from XA START to XA PREPARE. The server
  * answers each statement when it has run, and leaves the message at the first error. */
 #include <mysqld_error.h>
+#include <sys/ioctl.h>
 
 #include "lib/protocol/sql/sql_text.h"
 #include "participant/database/mariadb/session.h"
@@ -337,13 +338,25 @@ static bool advance(struct mariadb *m)
     return true;
 }
 
+/* With TLS, the library's non-blocking calls rely on the mode of the socket, which its blocking
+ * calls have left blocking. One wait for a lock would then stop the whole participant. */
+static void set_exchanging(struct mariadb *m, bool is_exchanging)
+{
+    int is_nonblocking = is_exchanging;
+    if (m->has_tls && m->is_exchanging != is_exchanging)
+        m->c.broken |= ioctl(m->c.socket, FIONBIO, &is_nonblocking) != 0;
+    m->is_exchanging = is_exchanging;
+}
+
 enum exchange maria_receive(struct connection *c)
 {
     enum { MESSAGE_BYTES_KEPT = 65536 };
     struct mariadb *m = maria_of(c);
+    set_exchanging(m, true);
     while (m->call != CALL_NONE)
         if (!advance(m))
             return (m->waits_for & MYSQL_WAIT_WRITE) != 0 ? EXCHANGE_WRITES : EXCHANGE_READS;
+    set_exchanging(m, false);
     if (m->message.cap > MESSAGE_BYTES_KEPT)
         writer_free(&m->message);
     c->broken |= m->altered && (c->job == NULL || !c->job->unsettled);

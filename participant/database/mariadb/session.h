@@ -34,7 +34,7 @@ enum maria_call { CALL_NONE, CALL_QUERY, CALL_NEXT_RESULT, CALL_FETCH_ROW, CALL_
 struct mariadb {
     struct connection c;
     MYSQL *conn;
-    bool is_mysql;
+    bool is_mysql, has_tls;
     bool plain_backslashes; /* In this sql_mode, some backslashes in quotes are no escapes. */
     bool expects_tls;       /* The options name a certificate authority. */
     bool sees_triggers;     /* The session has been able to, ever since it began. */
@@ -43,6 +43,7 @@ struct mariadb {
     bool altered;                   /* a program has changed a setting of the session */
 
     /* The exchange in progress. */
+    bool is_exchanging;
     struct writer message;
     struct writer steps; /* One byte for each statement of the message. */
     uint32_t answered;

@@ -77,7 +77,8 @@ static void log_in_with(struct mariadb *m, const struct mariadb_url *url, const 
 static void check_greeting(struct mariadb *m, enum mariadb_tls tls, struct job *job)
 {
     m->is_mysql = !mariadb_connection(m->conn);
-    if (tls >= TLS_REQUIRED && mysql_get_ssl_cipher(m->conn) == NULL)
+    m->has_tls = mysql_get_ssl_cipher(m->conn) != NULL;
+    if (tls >= TLS_REQUIRED && !m->has_tls)
         job_fail(job, ASSENT_UNREACHABLE,
                  "the URL or the option file requires TLS, but the server does not offer it");
     if (mysql_get_server_version(m->conn) < (m->is_mysql ? MYSQL_VERSION_MIN : MARIADB_VERSION_MIN))
@@ -345,7 +346,7 @@ static void inspect_route(struct mariadb *m, struct job *job)
     if (job->status == ASSENT_OK && (uint32_t)id != (uint32_t)mysql_thread_id(m->conn))
         job_problem(job, "the URL leads to a proxy that has sessions of its own, such as ProxySQL "
                          "or MaxScale: connect to the server directly, or through a TCP proxy");
-    if (m->expects_tls && mysql_get_ssl_cipher(m->conn) == NULL)
+    if (m->expects_tls && !m->has_tls)
         job_problem(job, "ssl-ca is set, but the connection is not encrypted: enable TLS on the "
                          "server, and add sslMode=VERIFY_IDENTITY to the URL");
 }
