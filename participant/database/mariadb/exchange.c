@@ -304,6 +304,10 @@ static void take_answer(struct mariadb *m, bool good)
     step_ends(m);
 }
 
+/* The library's non-blocking calls leave OpenSSL's errors in the thread's queue. After one lost
+ * connection, they would take every wait for an error. The library may also use another TLS. */
+extern void ERR_clear_error(void) __attribute__((weak));
+
 /* Begins or continues the current call. Returns false if it has to wait. */
 static bool advance(struct mariadb *m)
 {
@@ -311,6 +315,8 @@ static bool advance(struct mariadb *m)
     const enum maria_call call = m->call;
     MYSQL_ROW row = NULL;
     int rc = 0;
+    if (m->has_tls && ERR_clear_error != NULL)
+        ERR_clear_error();
     if (call == CALL_QUERY)
         m->waits_for = m->waits_for == 0
                            ? mysql_real_query_start(&rc, m->conn, (const char *)m->message.data,

@@ -23,6 +23,7 @@ for db in "${databases[@]:1}"; do
     ok "$db: a statement waits" eventually sleeper
     ok "$db: another transaction commits meanwhile" commits "$DEADLINE" 'UPDATE account SET balance = balance + 1'
     "$db" "KILL $(sleeper)"
+    ok "$db: after a lost connection, a slow statement works on another one" commits "$DEADLINE" 'SELECT SLEEP(0.2)'
     stop_all
     server_kill "$db"
 done
