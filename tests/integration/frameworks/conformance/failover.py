@@ -74,7 +74,7 @@ class Front(ThreadingHTTPServer):
         background(self.serve_forever)
 
     def fail(self, fault: str, target: str = "", lasts: bool = False) -> None:
-        """The fault is silent, stalled, stopping or no quorum. It strikes the next request that begins with `target`."""
+        """The next request that begins with `target` is silent, stalled, stopping or has no quorum."""
         self.fault, self.target, self.lasts = fault, target, lasts
 
 
