@@ -395,6 +395,7 @@
     X(ADOPTS_NOTHING, "a new owner aborts the blocks that have a name of its predecessor") \
     X(ADOPTED_NOT_IN_MANIFEST, "the vote for an adopted branch lacks the branch's own name") \
     X(OWN_FENCED_BY_LOG, "an owner that has returned judges its fenced names by its own log") \
+    X(LEAVER_KEEPS_ROLLBACKS, "a waiting rollback relies on a lease that its owner has given up") \
     X(ROLLS_BACK_UNLEASED, "a former owner rolls back on a connection newer than its lease") \
     X(QUIET_DESPITE_ROLLBACK, "a former owner reports that it is quiet during a rollback") \
     X(STANDBY_ROLLS_BACK, "a standby rolls back the branches of its aborted transactions") \
@@ -426,6 +427,7 @@
     X(ID_BODY_NOT_COMPARED, "another transaction gets the outcome of the id") \
     X(ID_PARTS_NOT_ASKED, "a repeat does not ask the databases about their parts") \
     X(ID_LOSSES_NOT_FRESH, "a repeat relies on losses that were fetched earlier") \
+    X(ID_SLOW_INQUIRY_TRUSTED, "an inquiry counts although a loss has happened meanwhile") \
     X(ID_BLOCK_READS_FIRST, "the first request of a block waits for a read of its receipt") \
     X(ID_REPEAT_RUNS_FIRST, "a repeat runs before it has asked about losses") \
     X(ID_NO_HISTORY_NO_LOSS, "an id counts as unused although the losses are unknown") \

@@ -387,6 +387,10 @@ uint64_t adapter_deadline(const struct adapter *a)
 void adapter_stop(struct adapter *a)
 {
     standby_health_leave(a);
+    orphans_limit_rollbacks(a);
+    EACH_TRANSACTION (t, a)
+        EACH_PIECE (piece, t)
+            ownership_limit_rollback(a, piece->job);
 }
 
 bool adapter_has_handed_over(const struct adapter *a)

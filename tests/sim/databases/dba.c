@@ -22,6 +22,8 @@ void dba_fail_over(void *unused)
     (void)unused;
     connections_reset(LEDGER);
     server_lose_commits(&bed.server[LEDGER], position - MIN(lost, position));
+    EACH_PART (p)
+        p->restored |= p->txn->undone != 0 && p->txn->state == IS_PREPARED;
 }
 
 void dba_act(void *unused)

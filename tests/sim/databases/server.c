@@ -98,7 +98,7 @@ static void move(struct server_model *s, struct server_txn *t, enum server_state
     const struct sql_id_row *row = (const struct sql_id_row *)t->rows.data;
     if (to == IS_OPEN) {
         t->number = s->states.len;
-        t->rows.len = 0;
+        t->rows.len = t->undone = 0;
         writer_u8(&s->states, IS_OPEN);
     }
     if (to == IS_COMMITTED)
@@ -183,8 +183,8 @@ void server_lose_commits(struct server_model *s, uint64_t position)
     struct journal_row *r, *next;
     s->timeline++;
     for (struct server_txn *t = s->txns; t != NULL; t = t->hh.next)
-        if (t->state == IS_COMMITTED && t->position > position)
-            move(s, t, IS_ABSENT);
+        if (t->state == IS_COMMITTED && t->position > position) /* Its prepare may be older. */
+            move(s, t, t->undone != 0 && t->undone <= position ? IS_PREPARED : IS_ABSENT);
     RB_FOREACH_SAFE (r, journal, &s->journal, next)
         if (r->position > position)
             delete_row(s, r);
@@ -192,7 +192,9 @@ void server_lose_commits(struct server_model *s, uint64_t position)
 
 void server_undo_commit(struct server_model *s, const char *name)
 {
-    move(s, server_txn(s, name), IS_PREPARED);
+    struct server_txn *t = server_txn(s, name);
+    t->undone = t->undone == 0 ? t->position : t->undone;
+    move(s, t, IS_PREPARED);
 }
 
 /* ---- statements, lookups and decisions ---- */

@@ -27,6 +27,7 @@ struct server_txn {
     enum server_state state;
     uint64_t number;    /* PostgreSQL's transaction id. */
     uint64_t position;  /* The position of its commit in the server's log. */
+    uint64_t undone;    /* The position of an earlier commit that a restore has undone, or 0. */
     struct writer rows; /* It writes this array of struct sql_id_row into the journal. */
     void *arg;          /* It belongs to the user. */
 };

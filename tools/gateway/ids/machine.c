@@ -304,6 +304,7 @@ static void inquire(struct id_machine *m, const struct id_context *now)
     if (waited)
         m->request.seen_ms = MIN(request->seen_ms, m->inquired_ms);
     m->inquired_ms = now->wall_ms;
+    m->inquired_map = now->map;
     inquiry_begin(&m->inquiry, aborts);
     bool follows_map = request->seen_ms > now->map_made_ms;
     if (MUTANT(ID_REFUSED_UNINQUIRED))
@@ -402,6 +403,19 @@ static void on_failed(struct id_machine *m, const struct id_context *now, const 
         move(m, ID_READING);
 }
 
+/* While a silent participant has delayed the inquiry, a copy may have committed, and a new map may
+ * have discarded its receipt. */
+static void on_inquired(struct id_machine *m, const struct id_context *now)
+{
+    bool is_outdated = now->map != m->inquired_map && m->inquired_ms + ID_REPEAT_MS < now->wall_ms;
+    if (MUTANT(ID_SLOW_INQUIRY_TRUSTED))
+        is_outdated = false;
+    if (is_outdated && inquiry_finding(&m->inquiry, &m->request) == INQUIRY_UNUSED)
+        move(m, ID_READING);
+    else
+        conclude(m, now);
+}
+
 /* A database that reports an undone part may only be unsure, or mean another group member. */
 static void on_written(struct id_machine *m, const struct id_context *now,
                        const struct id_result *r)
@@ -490,7 +504,7 @@ void id_step(struct id_machine *m, const struct id_context *now, const struct id
         on_fetched(m, now, result);
         break;
     case ID_INQUIRING:
-        conclude(m, now);
+        on_inquired(m, now);
         break;
     case ID_CONFIRMING:
         m->facts.forced |= result->forced;

@@ -378,6 +378,12 @@ uint32_t orphans_scanned(struct adapter *a, const struct scan_job *scan)
     return occupied;
 }
 
+void orphans_limit_rollbacks(struct adapter *a)
+{
+    for (const struct orphan *o = a->orphans->by_name; o != NULL; o = o->hh.next)
+        ownership_limit_rollback(a, o->job);
+}
+
 /* ---- questions of other modules ---- */
 
 bool orphans_may_have_committed(const struct adapter *a)

@@ -37,6 +37,8 @@ void orphans_job_ended(struct adapter *a, struct job *job);
 bool orphans_may_have_committed(const struct adapter *a);
 /* Returns whether the participant may yet commit an inherited orphan without an operator. */
 bool orphans_await_commit(const struct adapter *a);
+/* Passes each running job to ownership_limit_rollback(). */
+void orphans_limit_rollbacks(struct adapter *a);
 /* Counts those of this database. A move waits only for those that will go away, and not for those
  * that applications have just prepared. */
 uint32_t orphans_count(const struct adapter *a, bool for_move);

@@ -166,6 +166,16 @@ void ownership_guard_rollback(struct adapter *a, struct job *rollback, const str
     o->rolled_back_ms = MAX(o->rolled_back_ms, txid_ms(id));
 }
 
+void ownership_limit_rollback(const struct adapter *a, struct job *job)
+{
+    if (MUTANT(LEAVER_KEEPS_ROLLBACKS))
+        return;
+    if (job == NULL || job->kind != JOB_ROLLBACK)
+        return;
+    uint64_t *before_us = &job_finish(job)->opened_before_us;
+    *before_us = MIN(*before_us, MAX(a->ownership->leased_us, 1));
+}
+
 /* The scans keep the time of the lease up to date, for a rollback after the quorum is lost. */
 void ownership_job_ended(struct adapter *a, const struct job *job)
 {
