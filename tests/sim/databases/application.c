@@ -138,7 +138,7 @@ void application_send(struct attempt *a, struct client *c, void (*done)(struct c
 static void submit_again(void *branch)
 {
     struct part *part = branch;
-    if (world.attempts >= ATTEMPTS_MAX - 2 * PAYMENTS - STRIKES * 10 || !fault(1))
+    if (world.attempts >= ATTEMPTS_MAX / 4 - 2 * PAYMENTS - STRIKES * 10 || !fault(1))
         return;
     struct attempt *again = application_attempt(part);
     again->marked = !one_in(3);

@@ -9,7 +9,7 @@
 #include "tests/sim/databases/testbed.h"
 #include "tests/sim/nemesis.h"
 
-#define ATTEMPTS_MAX 256
+#define ATTEMPTS_MAX 1024 /* Gateways repeat each block many times while a map is being chosen. */
 #define KEEP_MS      100000u /* The evidence of an id is kept for this long. */
 #define STRIKES      (LAST_NODE - FIRST_OWNER - SEATS) /* This many blows can hit the owners. */
 #define SHARED_IDS   6
