@@ -15,6 +15,7 @@
 #include <sys/param.h>
 
 #include "coordinator/core/txn.h"
+#include "lib/base/invariant.h"
 #include "lib/protocol/sql/sql.h"
 
 /* A name stays until its participant has committed one that is so much younger. A dead participant
@@ -472,6 +473,8 @@ static enum name_fate fate_without_entry(struct coordinator *c, const struct eve
         node_set_add(&c->names.unfenced, adopter);
         return NAME_OPEN;
     }
+    INVARIANT(O3, own || is_removed(c, name->node) ||
+                      ms <= map_candidate(c->maps.map, name->node)->fenced_ms);
     return may_be_missing(c, name->node, &name->id) ? NAME_UNKNOWN : NAME_UNUSED;
 }
 

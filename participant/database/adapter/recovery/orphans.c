@@ -35,6 +35,7 @@ struct orphan {
     struct node_set heard, unused_at; /* These coordinators have answered, or have said UNUSED. */
     bool unused;                      /* A quorum has said so. It waits for its adoption. */
     struct txid txid;                 /* The transaction that has it, if one is known. */
+    bool is_open; /* The last question has to be repeated after a map, even if it is listed. */
     struct inherited_commit commit;
     struct proof proof;
 };
@@ -216,8 +217,9 @@ static void inherit(struct adapter *a, struct orphan *o)
         list_inherited(a, o);
     if (o->state == ORPHAN_WAITING)
         scan_schedule_in(a, RECHECK_US);
-    else if (o->has_verdict || a->orphans->scans % LISTED_ASK_EVERY != 0)
+    else if (o->has_verdict || (!o->is_open && a->orphans->scans % LISTED_ASK_EVERY != 0))
         return;
+    o->is_open = false;
     name_query_ask(a, o->node, &o->id);
 }
 
@@ -257,6 +259,7 @@ bool orphans_hear(struct adapter *a, const struct event *e)
     ownership_assert_lease(a);
     const bool was_unused = o->unused; /* Only news may lead to further questions. */
     node_set_add(&o->heard, e->from.node);
+    o->is_open |= answer.fate == NAME_OPEN;
     if (answer.fate == NAME_UNUSED)
         node_set_add(&o->unused_at, e->from.node);
     if (answer.fate == NAME_UNDECIDED || answer.fate == NAME_COMMITTED)

@@ -8,7 +8,7 @@
 #include "participant/database/adapter/state/scan_schedule.h"
 #include "participant/database/adapter/state/transaction.h"
 
-#define SCAN_VALID_US 3000000u
+#define SCAN_VALID_US 5000000u /* A scan with an inspection takes up to 30 round trips. */
 /* An owner is unfit once the database has owed an answer for the first of these times. If the
  * server itself hangs, the standbys are unfit too by the second, before the owner gives way. */
 #define SILENCE_US      1300000u
@@ -221,7 +221,10 @@ void standby_health_hear(struct adapter *a, const struct msg *m)
         peer->problems = report.problems;
     if (!missed && peer == owner_of(a) && misses_working_owner(a, peer))
         standby_health_report(a);
-    if (peer == owner_of(a) && report.fitness == CANDIDATE_FIT && !was_fit)
+    const bool turns_unfit = was_fit && report.fitness == CANDIDATE_UNFIT;
+    if (peer == owner_of(a) && turns_unfit)
+        scan_schedule_abandon(a); /* An inspection would make this standby seem silent too. */
+    if (peer == owner_of(a) && (turns_unfit || (report.fitness == CANDIDATE_FIT && !was_fit)))
         scan_schedule_in(a, 0);
 }
 
@@ -236,6 +239,7 @@ void standby_health_scan_begins(struct adapter *a, struct job *scan)
     const struct peer_candidate *owner = owner_of(a);
     if (owner != NULL && reports(a, owner, CANDIDATE_FIT))
         job_scan(scan)->sessions = (struct session_work){.node = owner->report.node};
+    job_scan(scan)->urgent |= owner != NULL && reports(a, owner, CANDIDATE_UNFIT);
     if (MUTANT(OWNER_LEAVES_SESSIONS))
         return;
     EACH_PEER (peer, a)

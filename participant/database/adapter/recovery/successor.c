@@ -89,9 +89,11 @@ void successor_review(struct adapter *a)
 {
     if (a->confirmed)
         successor_confirmed(a);
-    if (successor_waits(a))
+    if (successor_waits(a)) {
         a->successor->waits = !restore_point_server_is_usable(a) || successor_needs_scan(a) ||
                               orphans_await_commit(a);
+        INVARIANT(D10, a->successor->waits || a->successor->late);
+    }
     successor_release(a);
 }
 

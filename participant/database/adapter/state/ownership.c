@@ -170,6 +170,8 @@ void ownership_limit_rollback(const struct adapter *a, struct job *job)
 {
     if (MUTANT(LEAVER_KEEPS_ROLLBACKS))
         return;
+    if (MUTANT(ROLLS_BACK_UNLEASED))
+        return;
     if (job == NULL || job->kind != JOB_ROLLBACK)
         return;
     uint64_t *before_us = &job_finish(job)->opened_before_us;
