@@ -1706,7 +1706,8 @@ static void a_standby_that_starts_after_its_owner_has_died_hears_that_it_may_ado
     (void)state;
     struct map_candidate candidate[] = {{.node = P1, .database = P1, .term = FIRST_TERM},
                                         {.node = P2, .database = P1}};
-    r.map = &(struct map){.number = 1, .candidates = 2, .candidate = candidate};
+    struct map_placement none = {0};
+    r.map = &(struct map){.number = 1, .placement = &none, .candidates = 2, .candidate = candidate};
     begin(3);
     report_fit(P1);
     report_fit(P2);
