@@ -35,14 +35,13 @@ static struct effect *emit(struct coordinator *c, struct txn *t, enum record_kin
 
 bool acceptor_is_blind(const struct coordinator *c, const struct txn *t)
 {
-    const struct map_born *born = map_born(c->maps.map, c->config.self);
     /* After a rollback, a record may lack later votes and promises. */
     const bool knows = t->has_record && c->rollbacks.own.incarnation == 0;
-    if (born == NULL || knows || t->outcome.kind != OUTCOME_NONE || txid_route(&t->head.txid) != 0)
+    if (knows || t->outcome.kind != OUTCOME_NONE || txid_route(&t->head.txid) != 0)
         return false;
     if (MUTANT(REBORN_KNOWS_NOTHING))
         return false;
-    return members_older(c, t, born->at, born->ms);
+    return members_joined_later(c, t, c->config.self);
 }
 
 bool acceptor_forgotten(const struct coordinator *c, const struct txn *t)
@@ -215,9 +214,13 @@ void acceptor_promise_ask(struct coordinator *c, struct txn *t, struct ballot b,
         coordinator_send(c, from, m); /* the decision: it needs no promise */
         return;
     }
-    if (acceptor_is_blind(c, t) || maps_may_predate(c, t))
+    const bool blind = acceptor_is_blind(c, t);
+    bool forgotten = acceptor_forgotten(c, t) && !(blind && t->stays_open); /* R5 */
+    if (MUTANT(NEW_MEMBER_NEVER_FORGETS) && blind)
+        forgotten = false;
+    if (maps_may_predate(c, t) || (blind && !forgotten))
         return;
-    if (acceptor_forgotten(c, t)) {
+    if (forgotten) {
         say_forgotten(c, t, b, from);
         return;
     }

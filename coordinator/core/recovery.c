@@ -7,7 +7,9 @@
  *       promises, *aborted* where there is none; without any vote "the whole transaction aborted"
  *   R3  decided only by F+1 ACCEPTED at the own ballot, counted in recovery_accepted and nowhere
  *       else
- *   R4  where F+1 acceptors have forgotten it nothing is decided (presume) */
+ *   R4  where F+1 acceptors have forgotten it nothing is decided (presume)
+ *   R5  if a map has closed the transaction, any F+1 of the present coordinators suffice for R4.
+ *       One of them has adopted that map, and keeps it until all that it lists has settled. */
 #include "coordinator/core/txn.h"
 
 #include <stdlib.h>
@@ -247,6 +249,19 @@ static void presume(struct coordinator *c, struct txn *t)
         txn_drop_if_empty(c, t);
 }
 
+/* R4 and R5 */
+static void count_forgotten(struct coordinator *c, struct txn *t, node_id from)
+{
+    bool closed = maps_over(c, t);
+    if (MUTANT(NEW_MEMBERS_FORGET_OPEN))
+        closed = true;
+    if (!closed && members_joined_later(c, t, from))
+        return;
+    t->recovery->forgotten |= UINT64_C(1) << coordinator_index(c, from);
+    if (__builtin_popcountll(t->recovery->forgotten) >= (closed ? quorum(c) : quorum_of(c, t)))
+        presume(c, t);
+}
+
 /* Whether a commit that this coordinator has not learned could rest on the acceptor's votes. Votes
  * of ballot 0 are counted only by the leader and by maps. */
 static bool may_back_commit(const struct coordinator *c, const struct txn *t,
@@ -306,9 +321,7 @@ void recovery_promise(struct coordinator *c, struct txn *t, const struct msg *m,
     if (maps_members_outdated(c))
         return; /* The next ballot is counted among the new coordinators. */
     if (p->forgotten) {
-        r->forgotten |= UINT64_C(1) << acceptor;
-        if (__builtin_popcountll(r->forgotten) == quorum_of(c, t))
-            presume(c, t);
+        count_forgotten(c, t, from);
         return;
     }
     if (p->participants.n > 0 && !txn_participants(t, &p->participants))

@@ -227,6 +227,8 @@ int quorum_of(const struct coordinator *c, const struct txn *t);
 /* Whether the transaction began before the map, which was made at made_ms. */
 bool members_older(const struct coordinator *c, const struct txn *t, uint32_t map,
                    uint64_t made_ms);
+/* Whether the coordinator was added or replaced after the transaction began. */
+bool members_joined_later(const struct coordinator *c, const struct txn *t, node_id node);
 /* For one that is no coordinator, or does not know yet that it is: whether it takes the message. */
 bool members_listen(struct coordinator *c, const struct event *e);
 /* A map has brought other coordinators, or none that is this one: what was under way with the ones

@@ -133,6 +133,8 @@
     /* the map */                                                                                  \
     X(MAP_DOES_NOT_FREEZE, "who promised a map goes on with the transactions that it closes")      \
     X(REBORN_KNOWS_NOTHING, "who replaced a coordinator says that it knows nothing of before")     \
+    X(NEW_MEMBER_NEVER_FORGETS, "a new coordinator never answers about an older transaction")      \
+    X(NEW_MEMBERS_FORGET_OPEN, "new coordinators abort an older transaction that is still open")   \
     X(FREEZE_IS_VOLATILE, "a restarted coordinator has forgotten whom the next map closes")        \
     X(MAP_HEARS_ONE, "a map lists what one coordinator has told, without asking the others")       \
     X(MAP_TAKES_FIRST_VOTE, "a map takes the vote that is heard first, whatever its ballot")       \

@@ -90,6 +90,12 @@ bool members_older(const struct coordinator *c, const struct txn *t, uint32_t ma
                               : txid_ms(&t->head.txid) < made_ms + c->config.txid_skew_ms;
 }
 
+bool members_joined_later(const struct coordinator *c, const struct txn *t, node_id node)
+{
+    const struct map_born *born = map_born(c->maps.map, node);
+    return born != NULL && members_older(c, t, born->at, born->ms);
+}
+
 int quorum_of(const struct coordinator *c, const struct txn *t)
 {
     const struct map_set *set = &c->maps.map->set;

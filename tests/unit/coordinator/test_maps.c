@@ -1143,6 +1143,60 @@ static void who_took_the_place_of_another_promises_nothing_about_its_time(void *
     assert_true(promises(2));
 }
 
+/* Map 3 has replaced the coordinators 1 and 2, and only map 5 is still kept. `open` is a
+ * transaction that the map lists without an outcome, or 0. */
+static void outlive_replacement(uint64_t open)
+{
+    struct map *map = map_of(5);
+    struct msg *m = msg_new(MSG_MAP_CHOSEN, NULL);
+    map_bear(map, 1, 3, BASE_MS);
+    map_bear(map, 2, 3, BASE_MS);
+    map->closed_at[P1] = map->closed_at[P2] = 3;
+    map->listed = open != 0;
+    map->list = xcalloc(1, sizeof *map->list);
+    map->list[0] = (struct map_listed){.head = head_of(open), .participants = both};
+    m->map.oldest = true;
+    m->map.body = map_encode(map, true);
+    map_free(map);
+    start();
+    receive(2, m);
+    store(RECORD_MAP_CHOSEN);
+    pass_hours(4);
+}
+
+/* P1 inquires, the home knows nothing, and these two coordinators answer "forgotten". */
+static bool is_aborted_by_forgetting(node_id one, node_id other)
+{
+    const struct tx_head head = head_of(1);
+    inquire(P1, 1);
+    struct msg *m = msg_new(MSG_RESULT, &head);
+    m->result.status = ASSENT_UNKNOWN;
+    receive(2, m);
+    const struct ballot ballot = must_send(MSG_PROMISE_ASK)->promise_ask.ballot;
+    const node_id from[] = {one, other};
+    for (int i = 0; i < 2 && from[i] != 0; i++) {
+        m = msg_new(MSG_PROMISE, &head);
+        m->promise.ballot = ballot;
+        m->promise.forgotten = true;
+        receive(from[i], m);
+    }
+    return sent(MSG_DECIDE) != NULL && outcome_expired(&sent(MSG_DECIDE)->decide.outcome);
+}
+
+static void new_coordinators_release_a_participant_that_returns_after_the_retention(void **state)
+{
+    (void)state;
+    outlive_replacement(0);
+    assert_true(is_aborted_by_forgetting(2, 0));
+}
+
+static void new_coordinators_do_not_help_to_abort_what_is_open(void **state)
+{
+    (void)state;
+    outlive_replacement(1);
+    assert_false(is_aborted_by_forgetting(2, 3));
+}
+
 static void who_is_no_coordinator_any_more_leads_nothing(void **state)
 {
     const struct tx_head head = {.txid = txid_make(BASE_MS, P1, 1), .home = {1, 1}, .epoch = 1};
@@ -1582,6 +1636,8 @@ int main(void)
         MAP_TEST(who_is_cut_off_forgets_nothing_until_it_could_be_asked),
         MAP_TEST(who_lacks_the_map_that_is_asked_for_sends_no_later_one),
         MAP_TEST(who_took_the_place_of_another_promises_nothing_about_its_time),
+        MAP_TEST(new_coordinators_release_a_participant_that_returns_after_the_retention),
+        MAP_TEST(new_coordinators_do_not_help_to_abort_what_is_open),
         MAP_TEST(who_is_no_coordinator_any_more_leads_nothing),
         MAP_TEST(a_clock_gets_into_ceilings_when_others_bear_it_out),
         MAP_TEST(no_ceiling_is_granted_before_it_is_durable),
