@@ -51,6 +51,10 @@ $(BUILD)/tests/unit/lib/test_relay: $(addprefix $(BUILD)/planted/,lib/wire/relay
 $(BUILD)/tests/unit/participant/test_pool_policy: $(BUILD)/planted/participant/database/policy.o
 $(BUILD)/tests/unit/participant/test_ownership: $(addprefix $(BUILD)/planted/participant/database/adapter/state/,ownership.o transaction.o)
 $(BUILD)/tests/unit/participant/test_ownership: private LDFLAGS += $(foreach f,participant_map point_lease_end_us,-Xlinker --wrap=$f -Xlinker --defsym=__wrap_$f=fake_$f)
+TESTBED_OBJECTS := $(patsubst %,$(BUILD)/tests/sim/%.o,sim rig config oracle chosen majority/standbys net trace machine client \
+                     databases/memory_log databases/server databases/testbed) \
+                   $(patsubst %.c,$(BUILD)/planted/%.o,$(call files,participant/database/adapter,*.c))
+$(BUILD)/tests/unit/participant/test_pauses: $(TESTBED_OBJECTS)
 # cmocka 2 deprecates assertions whose replacements cmocka 1 does not have.
 $(BUILD)/tests/%.o: ALL_CFLAGS += $(call pkg-cflags,cmocka) -Wno-deprecated-declarations
 # Optimizing the code of the unit tests takes longer than it saves. Without optimization, GCC takes a sanitizer's own
@@ -108,11 +112,9 @@ $(SINK_TESTS)/redis_%: $(SINK_TESTS)/redis_%.o $(REDIS_PARTS) $(SINK_SHARED) $(c
 
 OVERLOAD_SIM := $(BUILD)/tests/sim/overload/overload
 $(OVERLOAD_SIM): LIBS = $(SIM_LIBS_$(VARIANT))
-$(OVERLOAD_SIM): $(patsubst %.c,$(BUILD)/planted/%.o,$(call files,participant/database/adapter lib/protocol/admission,*.c) \
+$(OVERLOAD_SIM): $(patsubst %.c,$(BUILD)/planted/%.o,$(call files,lib/protocol/admission,*.c) \
                    lib/protocol/retry.c coordinator/core/admission.c $(wildcard tests/sim/overload/*.c)) \
-                 $(patsubst %,$(BUILD)/tests/sim/%.o,sim rig config oracle chosen majority/standbys net trace machine databases/memory_log \
-                   client databases/server databases/testbed) \
-                 $(ALL_ARCHIVES)
+                 $(TESTBED_OBJECTS) $(ALL_ARCHIVES)
 	$(LINK)
 tests: $(OVERLOAD_SIM)
 

@@ -402,6 +402,7 @@
     X(QUIET_DESPITE_ROLLBACK, "a former owner reports that it is quiet during a rollback") \
     X(STANDBY_ROLLS_BACK, "a standby rolls back the branches of its aborted transactions") \
     X(UNUSED_NOT_AWAITED, "a new owner rolls back an unused branch before its timeout") \
+    X(OPEN_QUESTION_WAITS, "an open question about a listed orphan is repeated after ten scans") \
     X(TEMPORARY_ABORT_ROLLS_BACK, "an abort that the gateway repeats rolls the branches back") \
     X(BLOCK_GIVES_UP_LATE, "a gateway repeats a block until its request times out") \
     X(BLOCK_TOLD_LAST_REASON, "a block is told of the missing branch, not the first failure") \
@@ -504,6 +505,15 @@
     X(ADOPTS_OWN_CONDEMNED, "an owner ignores its own rollback of an earlier term") \
     X(FORGOTTEN_ABORT_ROLLS_BACK, "an abort that the coordinator has forgotten fails its block")
 
+/* test_pauses must find these. */
+#define PAUSE_MUTANT_MAP(X) \
+    X(STANDBY_SEEMS_SILENT, "a distant standby is unfit while it inspects its server") \
+    X(STANDBY_KEEPS_INSPECTING, "a takeover waits for the standby's inspection") \
+    X(STANDBY_INSPECTS_AGAIN, "a standby begins an inspection although its owner is unfit") \
+    X(DRAIN_ENDS_EARLY, "a drain ends before the applications have used their names") \
+    X(DRAIN_NEEDS_NO_QUIET, "a drain ends between two blocks") \
+    X(DRAIN_AWAITS_SCAN, "a drain begins only with the next regular scan")
+
 /* test_block_outage must find these. */
 #define OUTAGE_MUTANT_MAP(X) \
     X(OUTAGE_KEEPS_BLOCK_WAITING, "a block keeps its locks although nothing can commit") \
@@ -558,6 +568,7 @@ enum mutant {
     DATABASE_SEED_MUTANT_MAP(MUTANT_ENUM) TXID_MUTANT_MAP(MUTANT_ENUM)
         OVERLOAD_MUTANT_MAP(MUTANT_ENUM) POOL_MUTANT_MAP(MUTANT_ENUM) RELAY_MUTANT_MAP(MUTANT_ENUM)
             OWNERSHIP_MUTANT_MAP(MUTANT_ENUM) OUTAGE_MUTANT_MAP(MUTANT_ENUM)
+                PAUSE_MUTANT_MAP(MUTANT_ENUM)
 #undef MUTANT_ENUM
 };
 

@@ -40,14 +40,14 @@ bool removed_needs_relays(const struct participant *p)
 
 bool removed_may_lack_writes(const struct participant *p, node_id asker)
 {
-    if (MUTANT(REMOVED_DENIES_LOST_WRITES))
+    if (p->quarantine.rollback.incarnation == 0 || MUTANT(REMOVED_DENIES_LOST_WRITES))
         return false;
     for (int k = 0; k < p->holds; k++) {
         const struct map_replica *own = own_master(p, k);
         if (own != NULL && !replica_has_left(own) && map_replica(p->map, p->held[k], asker) != NULL)
             return false;
     }
-    return p->quarantine.rollback.incarnation != 0;
+    return true;
 }
 
 /* A master that was added later had no say in what the others forgot before it became full. */

@@ -13,10 +13,9 @@ void maria_check_witness(struct mariadb *m, struct job *job, struct witness *w)
                       "SET TRANSACTION ISOLATION LEVEL READ COMMITTED; SELECT entry FROM %s WHERE "
                       "entry > '%.*s' AND entry <= '%s' ORDER BY entry DESC LIMIT 1",
                       m->c.setup->journal.text, (int)strlen(job->name.text), w->proof.text,
-                      w->proof.text) &&
-        mysql_next_result(m->conn) == 0)
-        rows = mysql_store_result(m->conn);
-    if (rows == NULL)
+                      w->proof.text))
+        rows = maria_next_rows(m, &aside);
+    else
         maria_fail(m, &aside, false);
     m->c.broken |= rows == NULL; /* The isolation level may still be pending. */
     MYSQL_ROW row = rows == NULL ? NULL : mysql_fetch_row(rows);

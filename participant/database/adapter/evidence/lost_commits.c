@@ -166,7 +166,7 @@ static void read_witnesses(struct reader *r, struct lost_commits *all)
         w.proof = proof_decode(bytes_of_text(w.proof.text));
         w.txid = read_txid(r);
         w.key_ms = reader_u64(r);
-        r->bad |= strpbrk(w.proof.text, "'\\") != NULL; /* It becomes transaction of a statement. */
+        r->bad |= strpbrk(w.proof.text, "'\\") != NULL; /* It becomes part of a statement. */
         if (MUTANT(SQL_WITNESS_FORGOTTEN))
             continue;
         if (!r->bad)

@@ -1,7 +1,7 @@
 /* Restore points (docs/internals/points.md). One row of the journal has a number, the mark, which
  * only grows. A restore point's log position lies between two changes of it. A server with a lower
  * mark than it has confirmed has therefore been restored, and the participant does not write to it
- * until an operator says how to continue. All work on the mark is transaction of a scan. Each
+ * until an operator says how to continue. All work on the mark is part of a scan. Each
  * candidate writes a row of its own, and the greatest number among those is the mark. */
 #ifndef PARTICIPANT_DATABASE_ADAPTER_EVIDENCE_RESTORE_POINT_H
 #define PARTICIPANT_DATABASE_ADAPTER_EVIDENCE_RESTORE_POINT_H

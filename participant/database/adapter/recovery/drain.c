@@ -13,9 +13,9 @@
 
 struct drain {
     uint64_t answered_us; /* When a scan last succeeded at this URL, or 0. */
-    uint64_t began_us;    /* Since when the owner has watched the drained database, or 0. */
-    uint64_t quiet_us;    /* Since when nothing has been prepared, or 0. */
-    uint32_t file;        /* The `described` of the map under which these times count. */
+    uint64_t ends_us;     /* A scan from this time on completes the drain. It is 0 without one. */
+    bool is_quiet;        /* Nothing has been prepared since the last scan. */
+    uint32_t file;        /* The `described` of the map under which that time counts. */
 };
 
 static uint32_t file_of(const struct adapter *a)
@@ -30,7 +30,7 @@ bool drain_refuses(struct adapter *a, struct transaction *t)
         return false;
     t->drain.refused = context_is_draining(a);
     if (t->job->branch || !t->drain.refused)
-        a->drain->quiet_us = 0;
+        a->drain->is_quiet = false;
     if (t->drain.refused)
         job_fail(t->job, ASSENT_UNREACHABLE, "%s",
                  context_drain_order(a).drained ? SQL_DRAINED
@@ -60,7 +60,7 @@ static bool may_move(struct adapter *a, bool answers)
 
 void drain_follow_map(struct adapter *a)
 {
-    if (context_is_draining(a) && a->drain->file != file_of(a))
+    if (context_is_draining(a) && a->drain->file != file_of(a) && !MUTANT(DRAIN_AWAITS_SCAN))
         scan_schedule_in(a, 0);
 }
 
@@ -72,13 +72,12 @@ void drain_scan_ended(struct adapter *a)
     if (answers)
         d->answered_us = a->now_us;
     if (!order.drained || order.moves || !answers || !ownership_is_owner(a))
-        d->began_us = 0;
-    else if (d->began_us == 0 || d->file != file_of(a))
-        d->began_us = a->now_us;
-    if (d->began_us == 0 || count_unfinished(a, false) > 0)
-        d->quiet_us = 0;
-    else if (d->quiet_us == 0)
-        d->quiet_us = a->now_us;
+        d->ends_us = 0;
+    else if (d->ends_us == 0 || d->file != file_of(a))
+        d->ends_us = a->now_us + (MUTANT(DRAIN_ENDS_EARLY) ? QUIET_US : LASTS_US);
+    else if (!d->is_quiet && !MUTANT(DRAIN_NEEDS_NO_QUIET))
+        d->ends_us = MAX(d->ends_us, a->now_us + QUIET_US);
+    d->is_quiet = count_unfinished(a, false) == 0;
     d->file = file_of(a);
     if (!order.moves || !may_move(a, answers))
         return;
@@ -92,8 +91,8 @@ void drain_scan_ended(struct adapter *a)
 bool drain_is_complete(const struct adapter *a)
 {
     const struct drain *d = a->drain;
-    return context_drain_order(a).drained && d->quiet_us != 0 && d->file == file_of(a) &&
-           d->answered_us >= d->began_us + LASTS_US && d->answered_us >= d->quiet_us + QUIET_US;
+    return context_drain_order(a).drained && d->is_quiet && d->file == file_of(a) &&
+           d->ends_us != 0 && d->answered_us >= d->ends_us;
 }
 
 void drain_status(const struct adapter *a, struct status *status)

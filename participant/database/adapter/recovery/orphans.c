@@ -259,7 +259,8 @@ bool orphans_hear(struct adapter *a, const struct event *e)
     ownership_assert_lease(a);
     const bool was_unused = o->unused; /* Only news may lead to further questions. */
     node_set_add(&o->heard, e->from.node);
-    o->is_open |= answer.fate == NAME_OPEN;
+    if (!MUTANT(OPEN_QUESTION_WAITS))
+        o->is_open |= answer.fate == NAME_OPEN;
     if (answer.fate == NAME_UNUSED)
         node_set_add(&o->unused_at, e->from.node);
     if (answer.fate == NAME_UNDECIDED || answer.fate == NAME_COMMITTED)

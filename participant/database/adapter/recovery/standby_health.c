@@ -111,8 +111,8 @@ static const char *standby_obstacle(const struct adapter *a)
     const struct peer_candidate *owner = owner_of(a);
     if (owner == NULL)
         return "the active cluster file does not have it as a standby: run 'assent apply'";
-    if (scan_schedule_age_us(a) >
-        (reports(a, owner, CANDIDATE_UNFIT) ? SHARED_VALID_US : SCAN_VALID_US))
+    const bool is_strict = reports(a, owner, CANDIDATE_UNFIT) || MUTANT(STANDBY_SEEMS_SILENT);
+    if (scan_schedule_age_us(a) > (is_strict ? SHARED_VALID_US : SCAN_VALID_US))
         return NO_ANSWER;
     if (MUTANT(STANDBY_UNVERIFIED))
         return NULL;
@@ -222,7 +222,7 @@ void standby_health_hear(struct adapter *a, const struct msg *m)
     if (!missed && peer == owner_of(a) && misses_working_owner(a, peer))
         standby_health_report(a);
     const bool turns_unfit = was_fit && report.fitness == CANDIDATE_UNFIT;
-    if (peer == owner_of(a) && turns_unfit)
+    if (peer == owner_of(a) && turns_unfit && !MUTANT(STANDBY_KEEPS_INSPECTING))
         scan_schedule_abandon(a); /* An inspection would make this standby seem silent too. */
     if (peer == owner_of(a) && (turns_unfit || (report.fitness == CANDIDATE_FIT && !was_fit)))
         scan_schedule_in(a, 0);
@@ -239,7 +239,8 @@ void standby_health_scan_begins(struct adapter *a, struct job *scan)
     const struct peer_candidate *owner = owner_of(a);
     if (owner != NULL && reports(a, owner, CANDIDATE_FIT))
         job_scan(scan)->sessions = (struct session_work){.node = owner->report.node};
-    job_scan(scan)->urgent |= owner != NULL && reports(a, owner, CANDIDATE_UNFIT);
+    if (owner != NULL && reports(a, owner, CANDIDATE_UNFIT) && !MUTANT(STANDBY_INSPECTS_AGAIN))
+        job_scan(scan)->urgent = true;
     if (MUTANT(OWNER_LEAVES_SESSIONS))
         return;
     EACH_PEER (peer, a)
