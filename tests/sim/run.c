@@ -30,7 +30,6 @@
 static struct run {
     struct cluster_node spare[SIM_SPARES];
     struct workload *workload;
-    struct orders *orders;
     bool lossy;        /* An operator has accepted the loss of commits. */
     uint64_t down;     /* machines that stay away while the others settle */
     uint64_t quiet_us; /* when the last write had ended */
@@ -65,7 +64,7 @@ static void end(unsigned recent)
 {
     rig_close(recent);
     nemesis_free();
-    orders_free(run.orders);
+    orders_free();
     masters_free();
     backups_free();
     workload_free(run.workload);
@@ -117,8 +116,8 @@ static bool lacks_map(const struct machine *m)
 
 static bool settled(void)
 {
-    if (!workload_idle(run.workload) || !orders_idle(run.orders) || !masters_idle() ||
-        !backups_idle() || restores_pending())
+    if (!workload_idle(run.workload) || !orders_idle() || !masters_idle() || !backups_idle() ||
+        restores_pending())
         return false;
     for (int i = 0; i < rig.machines; i++) {
         const struct machine *m = &rig.machine[i];
@@ -127,7 +126,7 @@ static bool settled(void)
              (run.down == 0 && (is_behind(m, CLOSE_MS) || lacks_map(m)))))
             return false;
     }
-    if (run.down == 0 && !orders_reached(run.orders))
+    if (run.down == 0 && !orders_reached())
         return false;
     return run.down != 0 || replicas_whole();
 }
@@ -140,7 +139,7 @@ static uint64_t some_stay_away(void)
     uint64_t count = sim_below(&rig.sim, f + 1);
     /* Who was away for longer than the retention may be needed: others may have forgotten. */
     if (rig.config.retention_ms * UINT64_C(1000) < rig.config.duration_us + DECIDED_US ||
-        orders_need_all_coordinators(run.orders) || rig.config.spares > 0 || rig.config.restores)
+        orders_need_all_coordinators() || rig.config.spares > 0 || rig.config.restores)
         return 0;
     while (count-- > 0)
         down |= UINT64_C(1) << sim_below(&rig.sim, (uint64_t)rig.config.coordinators);
@@ -165,9 +164,9 @@ static void say_what_is_open(void)
                                        (unsigned long long)value);
         }
     sim_fail(&rig.sim, "I9", "no end in sight %s:%s%s", run.down == 0 ? "" : "(some stay away)",
-             !orders_reached(run.orders)    ? " the target is not reached;"
+             !orders_reached()              ? " the target is not reached;"
              : !workload_idle(run.workload) ? " clients wait;"
-             : !orders_idle(run.orders)     ? " orders wait;"
+             : !orders_idle()               ? " orders wait;"
                                             : "",
              text);
 }
@@ -216,7 +215,7 @@ static void settle(void)
     if (!ended && rig.config.first_masters > 0 && await_watermarks())
         ended = rig_await(SETTLE_US, settled);
     /* The first attempt may only connect. */
-    for (int i = 0; i < 2 && !ended && orders_force_stranded(run.orders); i++)
+    for (int i = 0; i < 2 && !ended && orders_force_stranded(); i++)
         ended = rig_await(SETTLE_US, settled);
     if (!ended)
         say_what_is_open();
@@ -314,7 +313,7 @@ static void run_all(unsigned recent, struct run_result *result)
     nemesis_start();
     sim_run_for(&rig.sim, START_ALL_US);
     workload_start(run.workload);
-    run.orders = orders_start();
+    orders_start();
     masters_start();
     backups_start();
     primaries_start();
@@ -337,7 +336,7 @@ static void run_all(unsigned recent, struct run_result *result)
     run_report(result);
     result->counts.backups = backups;
     workload_stats(run.workload, &result->counts.workload);
-    orders_stats(run.orders, &result->counts.orders);
+    result->counts.orders = orders_stats();
     for (int i = 0; i < rig.machines; i++)
         result->counts.starts += rig.machine[i].starts;
     end(recent);

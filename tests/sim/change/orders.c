@@ -17,7 +17,6 @@
 #define OFF_US    8000000u
 
 struct admin {
-    struct orders *all;
     struct client client;
     struct sim_timer turn;   /* begins one */
     struct sim_timer order;  /* the file is made */
@@ -31,7 +30,7 @@ struct spare {
     bool was_there; /* a file in force had it: its id is never given again */
 };
 
-struct orders {
+static struct orders {
     struct admin admin[SIM_ADMINS];
     node_id lost; /* a coordinator whose place another one shall take; 0: none */
     uint8_t successors;
@@ -45,7 +44,7 @@ struct orders {
     uint64_t ambush_until_us;
     struct orders_stats stats;
     struct targets targets;
-};
+} orders;
 
 /* ---- the file ---- */
 
@@ -241,23 +240,23 @@ static struct blob *draft_end(struct draft *d)
 }
 
 /* Whether the file gives the lost one's place to its latest successor. */
-static bool succeeds(const struct orders *o, const struct cluster *c)
+static bool succeeds(const struct cluster *c)
 {
-    const struct cluster_node *node = cluster_node(c, o->lost);
-    return node->replaced && node->key[0][0] == SUCCESSOR && node->key[0][1] == o->successors;
+    const struct cluster_node *node = cluster_node(c, orders.lost);
+    return node->replaced && node->key[0][0] == SUCCESSOR && node->key[0][1] == orders.successors;
 }
 
-static struct blob *file_with_successor(const struct orders *o, const struct cluster *now)
+static struct blob *file_with_successor(const struct cluster *now)
 {
     struct draft *d = draft_of(now);
     struct cluster_node *node = d->node;
-    while (node->id != o->lost)
+    while (node->id != orders.lost)
         node++;
     node->replaced = true;
     node->keys = 1;
-    memset(node->key[0], o->lost, sizeof node->key[0]);
+    memset(node->key[0], orders.lost, sizeof node->key[0]);
     node->key[0][0] = SUCCESSOR;
-    node->key[0][1] = o->successors;
+    node->key[0][1] = orders.successors;
     return draft_end(d);
 }
 
@@ -330,21 +329,21 @@ static void place_part(struct draft *d, const struct placement *p, const struct 
 
 /* The one that is lost is replaced, and then taken out of the nodes, as which it is the last. In
  * other runs those that go are there still, and tell the rest. */
-static struct blob *file_with_masters(const struct orders *o, const struct view *view)
+static struct blob *file_with_masters(const struct view *view)
 {
     struct draft *d = draft_of(view->cluster);
     struct placement *p = &d->placement[masters_at(view->cluster)];
     uint64_t how = sim_below(&rig.sim, 4);
-    if (o->master_lost && !holds(p, o->doomed)) {
+    if (orders.master_lost && !holds(p, orders.doomed)) {
         d->file.nodes--;
-    } else if (o->master_lost) {
-        drop(p->replica, &p->replicas, o->doomed);
+    } else if (orders.master_lost) {
+        drop(p->replica, &p->replicas, orders.doomed);
         add_master(d, p, view);
     } else if (how == 0) {
         change_client(d);
     } else {
         add_master(d, p, view);
-        if (how == 1 && o->doomed == 0)
+        if (how == 1 && orders.doomed == 0)
             remove_replica(p);
     }
     place_part(d, p, view->cluster, sim_one_in(&rig.sim, 3));
@@ -353,13 +352,13 @@ static struct blob *file_with_masters(const struct orders *o, const struct view 
 
 /* Not in the middle of a transaction: nobody could tell what became of that. And not under the
  * first map, which stays until every participant has asked for a lease. */
-static void lose_master(struct orders *o)
+static void lose_master(void)
 {
-    const struct machine *m = rig_machine(o->doomed);
+    const struct machine *m = rig_machine(orders.doomed);
     if (rig_map()->number == 1 || m->absent || rig_is_busy(m))
         return;
-    nemesis_remove(o->doomed);
-    o->master_lost = true;
+    nemesis_remove(orders.doomed);
+    orders.master_lost = true;
 }
 
 /* ---- coordinators that come and go ---- */
@@ -377,52 +376,53 @@ static void take_out_coordinator(struct draft *d)
 /* All connected coordinators must promise the change, so a disk stalls only once it is chosen. */
 static void on_ambush(void *arg)
 {
-    struct orders *o = arg;
+    (void)arg;
     const struct map *map = rig_map();
-    if (map->set.at != o->ambush_set) {
+    if (map->set.at != orders.ambush_set) {
         node_id late = (node_id)sim_between(&rig.sim, 1, (node_id)rig.config.coordinators);
         if (late == map->driver)
             late = (node_id)(late % (node_id)rig.config.coordinators + 1);
         if (late != map->driver)
             nemesis_hold_back(late);
-    } else if (rig.sim.now_us < o->ambush_until_us) {
-        sim_at(&rig.sim, &o->ambush, rig.sim.now_us + AMBUSH_US);
+    } else if (rig.sim.now_us < orders.ambush_until_us) {
+        sim_at(&rig.sim, &orders.ambush, rig.sim.now_us + AMBUSH_US);
     }
 }
 
 /* Most changes of the coordinators leave one of them behind. */
-static void leave_one_behind(struct orders *o)
+static void leave_one_behind(void)
 {
     uint64_t how = sim_below(&rig.sim, 4);
     if (how == 0)
         nemesis_keep_away();
     if (how < 2)
         return;
-    o->ambush_set = rig_map()->set.at;
-    o->ambush_until_us = rig.sim.now_us + LOOK_US;
-    on_ambush(o);
+    orders.ambush_set = rig_map()->set.at;
+    orders.ambush_until_us = rig.sim.now_us + LOOK_US;
+    on_ambush(NULL);
 }
 
 /* With two more or two fewer. Those that come are started before the order, or by on_care. */
-static struct blob *file_with_others(struct orders *o, const struct cluster *now)
+static struct blob *file_with_others(const struct cluster *now)
 {
     /* who orders may know of them before anybody has noted that they are there */
-    bool may_grow = !o->spare[0].was_there && cluster_node(now, o->spare[0].entry.id) == NULL;
+    bool may_grow =
+        !orders.spare[0].was_there && cluster_node(now, orders.spare[0].entry.id) == NULL;
     bool grows = may_grow && (now->coordinators == 1 || sim_one_in(&rig.sim, 2));
     if (!grows && now->coordinators == 1)
         return changed_file(now);
     struct draft *d = draft_of(now);
     for (int i = 0; i < 2; i++)
         if (grows)
-            d->node[d->file.nodes++] = o->spare[i].entry;
+            d->node[d->file.nodes++] = orders.spare[i].entry;
         else
             take_out_coordinator(d);
     struct blob *text = draft_end(d);
     if (rig.config.fault_every_us > 0)
-        leave_one_behind(o);
+        leave_one_behind();
     bool at_once = grows && sim_one_in(&rig.sim, 2);
     for (int i = 0; i < rig.config.spares && at_once; i++)
-        nemesis_add(o->spare[i].entry.id, blob_bytes(text));
+        nemesis_add(orders.spare[i].entry.id, blob_bytes(text));
     return text;
 }
 
@@ -462,10 +462,10 @@ static bool all_know_somebody(const struct view *view)
 }
 
 /* When so many of those that stay know the map that they can go on alone. */
-static void switch_off(struct orders *o, const struct view *view, node_id node)
+static void switch_off(const struct view *view, node_id node)
 {
     const struct cluster *file = view->cluster;
-    uint64_t *at_us = &o->off_at_us[node];
+    uint64_t *at_us = &orders.off_at_us[node];
     int know = 0;
     for (int i = 0; i < file->coordinators; i++)
         know += has_file(view, file->coordinator[i]);
@@ -480,26 +480,26 @@ static void switch_off(struct orders *o, const struct view *view, node_id node)
 /* By the file that is in force, as far as the admins know. */
 static void on_care(void *arg)
 {
-    struct orders *o = arg;
-    const struct view *view = client_view(&o->admin[0].client);
+    (void)arg;
+    const struct view *view = client_view(&orders.admin[0].client);
     for (int i = 0; i < SIM_ADMINS; i++) {
-        const struct view *other = client_view(&o->admin[i].client);
+        const struct view *other = client_view(&orders.admin[i].client);
         view = other->map->number > view->map->number ? other : view;
-        client_ask_map(&o->admin[i].client);
+        client_ask_map(&orders.admin[i].client);
     }
     for (int i = 0; i < rig.config.spares; i++) {
-        struct spare *s = &o->spare[i];
+        struct spare *s = &orders.spare[i];
         if (cluster_node(view->cluster, s->entry.id) != NULL) {
             s->was_there = true;
             nemesis_add(s->entry.id, blob_bytes(view->map->text));
         } else if (s->was_there) {
-            switch_off(o, view, s->entry.id);
+            switch_off(view, s->entry.id);
         }
     }
     for (node_id node = 1; node <= (node_id)rig.config.coordinators; node++)
         if (cluster_node(view->cluster, node) == NULL)
-            switch_off(o, view, node);
-    sim_at(&rig.sim, &o->care, rig.sim.now_us + CARE_US);
+            switch_off(view, node);
+    sim_at(&rig.sim, &orders.care, rig.sim.now_us + CARE_US);
 }
 
 /* ---- targets ---- */
@@ -543,19 +543,19 @@ static struct blob *distant_file(const struct cluster *now)
 }
 
 /* A task command edits the target, `apply` replaces it, and `change cancel` ends it. */
-static struct blob *next_target(struct orders *o, const struct view *view)
+static struct blob *next_target(const struct view *view)
 {
     struct cluster_target pending;
     struct observed observed = {0};
     struct writer cancellation = {0};
     const bool has = target_read(blob_bytes(view->map->text), &pending);
     const struct cluster *base = has && !sim_one_in(&rig.sim, 4) ? pending.file : view->cluster;
-    if (o->lost == 0 && sim_one_in(&rig.sim, has ? 4 : 10))
+    if (orders.lost == 0 && sim_one_in(&rig.sim, has ? 4 : 10))
         origin_write_cancellation(view, &cancellation);
-    struct blob *wanted = o->lost != 0           ? file_with_successor(o, base)
+    struct blob *wanted = orders.lost != 0       ? file_with_successor(base)
                           : cancellation.len > 0 ? writer_blob(&cancellation)
                           : rig.config.spares > 0 && sim_one_in(&rig.sim, 4)
-                              ? file_with_others(o, base)
+                              ? file_with_others(base)
                           : sim_one_in(&rig.sim, 4) ? changed_file(base)
                                                     : distant_file(base);
     for (int i = 0; i < view->cluster->nodes; i++) {
@@ -565,25 +565,25 @@ static struct blob *next_target(struct orders *o, const struct view *view)
         node_set_put(&observed.informed, id, has_file(view, id));
     }
     target_free(&pending);
-    return targets_submit(&o->targets, view, wanted, &observed);
+    return targets_submit(&orders.targets, view, wanted, &observed);
 }
 
-bool orders_reached(struct orders *o)
+bool orders_reached(void)
 {
-    return o == NULL || !rig.config.targets || targets_check(&o->targets);
+    return !rig.config.targets || targets_check(&orders.targets);
 }
 
 /* ---- turns ---- */
 
 /* Whether somebody was lost for good and has no successor yet. */
-static bool orders_miss_somebody(const struct orders *o)
+static bool orders_miss_somebody(void)
 {
-    return o != NULL && (o->lost != 0 || o->master_lost);
+    return orders.lost != 0 || orders.master_lost;
 }
 
 static void next_turn(struct admin *a)
 {
-    if (!rig.stopping || orders_miss_somebody(a->all))
+    if (!rig.stopping || orders_miss_somebody())
         sim_at(&rig.sim, &a->turn,
                rig.sim.now_us + sim_below(&rig.sim, 2 * SIM_ADMINS * rig.config.order_every_us));
 }
@@ -591,7 +591,6 @@ static void next_turn(struct admin *a)
 static void on_ordered(struct call *call)
 {
     struct admin *a = call->arg;
-    struct orders *all = a->all;
     assent_status status = call->order.status;
     a->call = NULL;
     sim_clear(&rig.sim, &a->strike);
@@ -599,9 +598,9 @@ static void on_ordered(struct call *call)
             assent_status_name(status), call->order.number, call->order.detail);
     if (status == ASSENT_OK)
         chosen_ordered(oracle_chosen(rig.oracle), call->order.number, call->text);
-    all->stats.accepted += status == ASSENT_OK;
-    all->stats.unknown += assent_maybe_committed(status) || status == ASSENT_NOT_SENT;
-    all->stats.refused +=
+    orders.stats.accepted += status == ASSENT_OK;
+    orders.stats.unknown += assent_maybe_committed(status) || status == ASSENT_NOT_SENT;
+    orders.stats.refused +=
         status != ASSENT_OK && !assent_maybe_committed(status) && status != ASSENT_NOT_SENT;
     next_turn(a);
 }
@@ -617,22 +616,21 @@ static void on_order(void *arg)
 {
     struct admin *a = arg;
     const struct view *view = client_view(&a->client);
-    struct orders *all = a->all;
-    bool missed = all->lost != 0;
-    if (missed && succeeds(all, view->cluster)) {
+    bool missed = orders.lost != 0;
+    if (missed && succeeds(view->cluster)) {
         nemesis_replace(blob_bytes(view->map->text));
-        all->lost = 0;
+        orders.lost = 0;
         next_turn(a);
         return;
     }
-    all->master_lost &= cluster_node(view->cluster, all->doomed) != NULL;
-    if (rig.stopping && !orders_miss_somebody(all))
+    orders.master_lost &= cluster_node(view->cluster, orders.doomed) != NULL;
+    if (rig.stopping && !orders_miss_somebody())
         return;
-    struct blob *text = rig.config.targets             ? next_target(all, view)
-                        : missed                       ? file_with_successor(all, view->cluster)
-                        : rig.config.first_masters > 0 ? file_with_masters(all, view)
+    struct blob *text = rig.config.targets             ? next_target(view)
+                        : missed                       ? file_with_successor(view->cluster)
+                        : rig.config.first_masters > 0 ? file_with_masters(view)
                         : rig.config.spares > 0 && sim_one_in(&rig.sim, 3)
-                            ? file_with_others(all, view->cluster)
+                            ? file_with_others(view->cluster)
                             : changed_file(view->cluster);
     a->call = client_order(&a->client, text, view, sim_between(&rig.sim, 500000, 15000000),
                            on_ordered, a);
@@ -650,10 +648,10 @@ static void begin(struct admin *a)
 
 /* A cluster of three survives the permanent loss of one coordinator at a time, so the previous
  * replacement must be complete: every coordinator runs and has the file that names it. */
-static bool replacement_is_complete(const struct orders *o)
+static bool replacement_is_complete(void)
 {
-    for (int a = 0; o->successors > 0 && a < SIM_ADMINS; a++) {
-        const struct view *view = client_view(&o->admin[a].client);
+    for (int a = 0; orders.successors > 0 && a < SIM_ADMINS; a++) {
+        const struct view *view = client_view(&orders.admin[a].client);
         for (int i = 0; i < view->cluster->coordinators; i++)
             if (!has_file(view, view->cluster->coordinator[i]))
                 return false;
@@ -664,15 +662,15 @@ static bool replacement_is_complete(const struct orders *o)
 static void on_turn(void *arg)
 {
     struct admin *a = arg;
-    struct admin *other = &a->all->admin[SIM_ADMINS - 1 - (a - a->all->admin)];
+    struct admin *other = &orders.admin[SIM_ADMINS - 1 - (a - orders.admin)];
     bool both = sim_one_in(&rig.sim, 4);
-    if (rig.config.fault_every_us > 0 && a->all->lost == 0 && !rig.stopping &&
-        sim_one_in(&rig.sim, 6) && replacement_is_complete(a->all)) {
-        a->all->lost = nemesis_lose();
-        a->all->successors = (uint8_t)(a->all->successors + (a->all->lost != 0));
+    if (rig.config.fault_every_us > 0 && orders.lost == 0 && !rig.stopping &&
+        sim_one_in(&rig.sim, 6) && replacement_is_complete()) {
+        orders.lost = nemesis_lose();
+        orders.successors = (uint8_t)(orders.successors + (orders.lost != 0));
     }
-    if (a->all->doomed != 0 && !rig.stopping && sim_one_in(&rig.sim, 2))
-        lose_master(a->all);
+    if (orders.doomed != 0 && !rig.stopping && sim_one_in(&rig.sim, 2))
+        lose_master();
     begin(a);
     if (both)
         begin(other);
@@ -680,20 +678,19 @@ static void on_turn(void *arg)
 
 /* ---- set-up ---- */
 
-struct orders *orders_start(void)
+void orders_start(void)
 {
+    orders = (struct orders){0};
     if (rig.config.order_every_us == 0)
-        return NULL;
-    struct orders *o = xcalloc(1, sizeof *o);
-    o->targets = (struct targets){.sim = &rig.sim, .chosen = oracle_chosen(rig.oracle)};
-    o->doomed = sim_config_doomed(&rig.config);
-    o->ambush = (struct sim_timer){.fire = on_ambush, .arg = o};
-    o->care = (struct sim_timer){.fire = on_care, .arg = o};
+        return;
+    orders.targets = (struct targets){.sim = &rig.sim, .chosen = oracle_chosen(rig.oracle)};
+    orders.doomed = sim_config_doomed(&rig.config);
+    orders.ambush = (struct sim_timer){.fire = on_ambush};
+    orders.care = (struct sim_timer){.fire = on_care};
     for (int i = 0; i < rig.config.spares; i++)
-        o->spare[i].entry = sim_config_spare(&rig.config, i);
+        orders.spare[i].entry = sim_config_spare(&rig.config, i);
     for (int i = 0; i < SIM_ADMINS; i++) {
-        struct admin *a = &o->admin[i];
-        a->all = o;
+        struct admin *a = &orders.admin[i];
         a->turn = (struct sim_timer){.fire = on_turn, .arg = a};
         a->order = (struct sim_timer){.fire = on_order, .arg = a};
         a->strike = (struct sim_timer){.fire = on_strike, .arg = a};
@@ -702,15 +699,12 @@ struct orders *orders_start(void)
         next_turn(a);
     }
     if (rig.config.spares > 0)
-        sim_at(&rig.sim, &o->care, rig.sim.now_us + CARE_US);
-    return o;
+        sim_at(&rig.sim, &orders.care, rig.sim.now_us + CARE_US);
 }
 
-void orders_free(struct orders *o)
+void orders_free(void)
 {
-    if (o != NULL)
-        writer_free(&o->targets.ordered);
-    free(o);
+    writer_free(&orders.targets.ordered);
 }
 
 static void force(void *arg, node_id participant, const struct txid *txid,
@@ -724,28 +718,27 @@ static void force(void *arg, node_id participant, const struct txid *txid,
     msg_unref(m);
 }
 
-bool orders_force_stranded(struct orders *o)
+bool orders_force_stranded(void)
 {
-    return o != NULL && oracle_stranded(rig.oracle, force, &o->admin[0].client) > 0;
+    return rig.config.order_every_us > 0 &&
+           oracle_stranded(rig.oracle, force, &orders.admin[0].client) > 0;
 }
 
-bool orders_need_all_coordinators(const struct orders *o)
+bool orders_need_all_coordinators(void)
 {
-    return o != NULL && (orders_miss_somebody(o) || !replacement_is_complete(o));
+    return orders_miss_somebody() || !replacement_is_complete();
 }
 
-bool orders_idle(const struct orders *o)
+bool orders_idle(void)
 {
-    if (orders_miss_somebody(o))
-        return false;
-    for (int i = 0; o != NULL && i < SIM_ADMINS; i++)
-        if (o->admin[i].call != NULL)
+    for (int i = 0; i < SIM_ADMINS; i++)
+        if (orders.admin[i].call != NULL)
             return false;
-    return true;
+    return !orders_miss_somebody();
 }
 
-void orders_stats(const struct orders *o, struct orders_stats *out)
+struct orders_stats orders_stats(void)
 {
-    *out = o == NULL ? (struct orders_stats){0} : o->stats;
-    out->steps = o == NULL ? 0 : o->targets.steps;
+    orders.stats.steps = orders.targets.steps;
+    return orders.stats;
 }

@@ -8,24 +8,22 @@
 #include "tests/sim/nemesis.h"
 #include "tests/sim/oracle.h"
 
-struct orders;
-
-/* With rig.config.order_every_us > 0, else NULL; the functions below take NULL, too. */
-struct orders *orders_start(void);
-void orders_free(struct orders *o);
+/* Nobody orders anything if rig.config.order_every_us is 0. */
+void orders_start(void);
+void orders_free(void);
 /* Whether a replacement is under way. Until all coordinators know the successor, the cluster
  * tolerates no further loss. */
-bool orders_need_all_coordinators(const struct orders *o);
+bool orders_need_all_coordinators(void);
 /* An operator forces what the coordinators can never decide. False: there is no such thing. */
-bool orders_force_stranded(struct orders *o);
-bool orders_idle(const struct orders *o);
+bool orders_force_stranded(void);
+bool orders_idle(void);
 /* See targets_check(). */
-bool orders_reached(struct orders *o);
+bool orders_reached(void);
 
 struct orders_stats {
     uint64_t accepted, refused, unknown; /* unknown: no answer, or none in time */
     uint64_t steps; /* The coordinators have activated these files by themselves. */
 };
-void orders_stats(const struct orders *o, struct orders_stats *out);
+struct orders_stats orders_stats(void);
 
 #endif
