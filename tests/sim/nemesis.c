@@ -14,11 +14,8 @@
 #define LONG_US      UINT64_C(20000000)
 #define LEASE_PPM    15625 /* one clock so much slow and one so much fast: a 32nd */
 
-/* What is done to those who take a step. */
-enum purpose { PURPOSE_KILL, PURPOSE_CUT_OFF };
-
-/* What is done to the files of a process that is not there. */
-enum damage { DAMAGE_NONE, DAMAGE_BIT, DAMAGE_OLD_COPY, DAMAGE_WAL_LOST };
+/* Harms the files of a process that is not there. Returns whether it has done so. */
+typedef bool (*damage_fn)(struct machine *m);
 
 struct harm {
     struct harm *next;
@@ -38,7 +35,7 @@ static struct nemesis {
     struct sim_timer loss;
     struct harm *harms;
     uint64_t start_at_us[MACHINES_MAX];
-    enum damage damage[MACHINES_MAX]; /* done before the next start */
+    damage_fn damage[MACHINES_MAX]; /* done before the next start, or NULL */
     struct disks_copy *before_damage[MACHINES_MAX];
     struct disks_copy *old[MACHINES_MAX]; /* of some earlier start */
     uint64_t keep_down;
@@ -70,6 +67,15 @@ static struct machine *some_machine(void)
     do
         m = &rig.machine[sim_below(&rig.sim, (uint64_t)rig.machines)];
     while (m->absent);
+    return m;
+}
+
+static struct machine *some_participant(void)
+{
+    struct machine *m;
+    do
+        m = some_machine();
+    while (machine_is_coordinator(m));
     return m;
 }
 
@@ -117,8 +123,9 @@ static void crash(struct machine *m, enum disks_loss loss)
 }
 
 /* Whoever has taken a step dies before it can take another one. */
-static void kill_at_step(struct machine *m)
+static void kill_at_step(struct machine *m, struct machine *other)
 {
+    (void)other;
     sim_fault(&rig.sim, SIM_KILLED_AT_A_STEP);
     if (!sim_one_in(&rig.sim, 4))
         lose_messages(m);
@@ -359,15 +366,11 @@ static void cut_off(const struct machine *participant, const struct machine *bus
         }
 }
 
-static void on_step(int purpose, struct machine *m, struct machine *other)
+static void cut_off_at_step(struct machine *m, struct machine *other)
 {
-    if (purpose == PURPOSE_KILL) {
-        kill_at_step(m);
-        return;
-    }
     const struct machine *participant = other != NULL && machine_is_coordinator(m) ? other : m;
-    while (machine_is_coordinator(participant))
-        participant = some_machine();
+    if (machine_is_coordinator(participant))
+        participant = some_participant();
     cut_off(participant, participant == m ? other : m);
 }
 
@@ -466,21 +469,6 @@ static void slow_disk(void)
     h->machine->sync_us = (uint32_t)sim_between(&rig.sim, 20000, 300000);
 }
 
-/* The node must serve what it acknowledged, or refuse to start. If it refuses, the operator puts
- * the disk back as it was, and the run goes on. */
-static void damage(void)
-{
-    static const enum damage kinds[] = {DAMAGE_BIT, DAMAGE_BIT, DAMAGE_OLD_COPY, DAMAGE_WAL_LOST};
-    struct machine *m = some_machine();
-    if (m->state != MACHINE_RUNNING)
-        return;
-    nemesis.damage[m - rig.machine] = kinds[sim_below(&rig.sim, 4)];
-    if (sim_one_in(&rig.sim, 2))
-        machine_stop(m); /* everything is in the database, nothing in its log */
-    else
-        crash(m, DISKS_LOSE_PROCESS);
-}
-
 /* A start looks at all pages, but not while it lacks the room to copy the write-ahead log. */
 static bool flip_bit(struct machine *m)
 {
@@ -521,6 +509,21 @@ static bool lose_wal(struct machine *m)
     return true;
 }
 
+/* The node must serve what it acknowledged, or refuse to start. If it refuses, the operator puts
+ * the disk back as it was, and the run goes on. */
+static void damage(void)
+{
+    static const damage_fn kinds[] = {flip_bit, flip_bit, put_old_copy, lose_wal};
+    struct machine *m = some_machine();
+    if (m->state != MACHINE_RUNNING)
+        return;
+    nemesis.damage[m - rig.machine] = kinds[sim_below(&rig.sim, 4)];
+    if (sim_one_in(&rig.sim, 2))
+        machine_stop(m); /* everything is in the database, nothing in its log */
+    else
+        crash(m, DISKS_LOSE_PROCESS);
+}
+
 static void drop_copy(struct disks_copy **copy)
 {
     disks_copy_free(*copy);
@@ -529,17 +532,13 @@ static void drop_copy(struct disks_copy **copy)
 
 static void before_start(struct machine *m)
 {
-    static bool (*const damages[])(struct machine * m) = {
-        [DAMAGE_BIT] = flip_bit,
-        [DAMAGE_OLD_COPY] = put_old_copy,
-        [DAMAGE_WAL_LOST] = lose_wal,
-    };
+
     int i = (int)(m - rig.machine);
-    enum damage kind = nemesis.damage[i];
-    nemesis.damage[i] = DAMAGE_NONE;
-    if (kind != DAMAGE_NONE) {
+    const damage_fn harm_files = nemesis.damage[i];
+    nemesis.damage[i] = NULL;
+    if (harm_files != NULL) {
         nemesis.before_damage[i] = disks_save(rig.disks, m->dir);
-        if (!damages[kind](m))
+        if (!harm_files(m))
             drop_copy(&nemesis.before_damage[i]);
     } else if (rig.config.does[NEMESIS_DAMAGE] && sim_one_in(&rig.sim, 3)) {
         drop_copy(&nemesis.old[i]);
@@ -638,14 +637,14 @@ static void kill_client(void)
 
 static void await_kill(void)
 {
-    steps_await(STEP_MESSAGE, PURPOSE_KILL);
+    steps_await(STEP_MESSAGE, kill_at_step);
     if (sim_one_in(&rig.sim, 2))
-        steps_await(STEP_RECORD, PURPOSE_KILL);
+        steps_await(STEP_RECORD, kill_at_step);
 }
 
 static void await_cut_off(void)
 {
-    steps_await(STEP_MESSAGE, PURPOSE_CUT_OFF);
+    steps_await(STEP_MESSAGE, cut_off_at_step);
 }
 
 static void (*const harms[NEMESIS_KINDS])(void) = {
@@ -715,10 +714,7 @@ static void on_loss(void *arg)
 {
     (void)arg;
     uint64_t how = sim_below(&rig.sim, 4), us = sim_between(&rig.sim, 1300000, 5000000);
-    struct machine *m;
-    do
-        m = some_machine();
-    while (machine_is_coordinator(m));
+    struct machine *m = some_participant();
     sim_at(&rig.sim, &nemesis.loss, rig.sim.now_us + sim_between(&rig.sim, 2000000, 15000000));
     nemesis_lose_for(m, how, us);
 }
@@ -729,7 +725,7 @@ void nemesis_init(struct workload *workload)
     nemesis.next = (struct sim_timer){.fire = on_next};
     nemesis.watch = (struct sim_timer){.fire = on_watch};
     nemesis.loss = (struct sim_timer){.fire = on_loss};
-    steps_watch(on_step);
+    steps_watch();
 }
 
 void nemesis_free(void)
@@ -821,9 +817,7 @@ static void stall_participant(struct harm *h)
     struct harm *stall = nemesis.stopped ? NULL : harm_new(STALL_US, undo_slow_disk);
     if (stall == NULL)
         return;
-    do
-        stall->machine = some_machine();
-    while (machine_is_coordinator(stall->machine));
+    stall->machine = some_participant();
     stall->machine->sync_us = STALL_US;
 }
 

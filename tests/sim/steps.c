@@ -5,19 +5,17 @@
 #define TIMES_MAX 12u
 
 struct await {
-    bool active;
     enum step_kind kind;
     int what;            /* a message type, or a record kind */
     enum vote_kind vote; /* of VOTE */
-    uint32_t times;
-    int purpose;
+    uint32_t times;      /* 0 if nothing is awaited. */
+    void (*reached)(struct machine *m, struct machine *other);
     struct machine *machine, *other;
     struct sim_timer over; /* the event of the step */
 };
 
 static struct steps {
     struct machine_watch watch;
-    void (*reached)(int purpose, struct machine *m, struct machine *other);
     struct await await[STEPS_MAX];
     unsigned next;
 } steps;
@@ -25,14 +23,13 @@ static struct steps {
 static void on_over(void *arg)
 {
     struct await *a = arg;
-    steps.reached(a->purpose, a->machine, a->other);
+    a->reached(a->machine, a->other);
 }
 
 static void taken(struct await *a, struct machine *m, struct machine *other)
 {
     if (--a->times > 0)
         return;
-    a->active = false;
     a->machine = m;
     a->other = other;
     sim_at(&rig.sim, &a->over, rig.sim.now_us);
@@ -45,7 +42,7 @@ static void on_sent(void *arg, struct machine *m, struct addr to, const struct m
     steps.watch.sent(arg, m, to, msg);
     for (int i = 0; i < STEPS_MAX; i++) {
         struct await *a = &steps.await[i];
-        bool is = a->active && a->kind == STEP_MESSAGE && a->what == (int)msg->type;
+        bool is = a->times > 0 && a->kind == STEP_MESSAGE && a->what == (int)msg->type;
         if (is && (msg->type != MSG_VOTE || msg->vote.vote.kind == a->vote))
             taken(a, m, to.node == 0 ? NULL : rig_machine(to.node));
     }
@@ -56,17 +53,17 @@ static void on_durable(void *arg, struct machine *m, const struct record *record
     steps.watch.durable(arg, m, record);
     for (int i = 0; i < STEPS_MAX; i++) {
         struct await *a = &steps.await[i];
-        if (a->active && a->kind == STEP_RECORD && a->what == (int)record->kind)
+        if (a->times > 0 && a->kind == STEP_RECORD && a->what == (int)record->kind)
             taken(a, m, NULL);
     }
 }
 
 /* ---- waiting ---- */
 
-void steps_watch(void (*reached)(int purpose, struct machine *m, struct machine *other))
+void steps_watch(void)
 {
     /* All machines have the same watch. */
-    steps = (struct steps){.watch = rig.machine[0].watch, .reached = reached};
+    steps = (struct steps){.watch = rig.machine[0].watch};
     for (int i = 0; i < rig.machines; i++) {
         rig.machine[i].watch.sent = on_sent;
         rig.machine[i].watch.durable = on_durable;
@@ -78,12 +75,12 @@ void steps_watch(void (*reached)(int purpose, struct machine *m, struct machine 
 void steps_clear(void)
 {
     for (int i = 0; i < STEPS_MAX; i++) {
-        steps.await[i].active = false;
+        steps.await[i].times = 0;
         sim_clear(&rig.sim, &steps.await[i].over);
     }
 }
 
-void steps_await(enum step_kind kind, int purpose)
+void steps_await(enum step_kind kind, void (*reached)(struct machine *m, struct machine *other))
 {
     static const struct {
         enum msg_type type;
@@ -111,9 +108,8 @@ void steps_await(enum step_kind kind, int purpose)
                                                RECORD_COMMITTED, RECORD_CEILING, RECORD_WATERMARK};
     struct await *a = &steps.await[steps.next++ % STEPS_MAX];
     sim_clear(&rig.sim, &a->over);
-    a->active = true;
     a->kind = kind;
-    a->purpose = purpose;
+    a->reached = reached;
     a->times = sim_one_in(&rig.sim, 2) ? 1 : (uint32_t)sim_between(&rig.sim, 2, TIMES_MAX);
     if (kind == STEP_MESSAGE) {
         size_t which = sim_below(&rig.sim, sizeof messages / sizeof messages[0]);

@@ -10,11 +10,11 @@
 
 enum step_kind { STEP_MESSAGE, STEP_RECORD };
 
-/* `reached` runs when the event in which the step was taken is over; `other` is the machine that
- * the message goes to, or NULL; `purpose` is steps_await's. */
-void steps_watch(void (*reached)(int purpose, struct machine *m, struct machine *other));
-/* The n-th time from now that any machine takes a step that the seed chooses, of this kind. */
-void steps_await(enum step_kind kind, int purpose);
+void steps_watch(void);
+/* The n-th time from now that any machine takes a step that the seed chooses, of this kind.
+ * `reached` runs when the event in which the step was taken is over; `other` is the machine that
+ * the message goes to, or NULL. */
+void steps_await(enum step_kind kind, void (*reached)(struct machine *m, struct machine *other));
 /* Waits for nothing any more. */
 void steps_clear(void);
 
