@@ -79,6 +79,8 @@ static struct key key_of(int key)
 
 /* ---- writing ---- */
 
+static void on_write(void *arg);
+
 static void on_written(struct call *call)
 {
     (void)call;
@@ -86,7 +88,7 @@ static void on_written(struct call *call)
         backups.txn->txid; /* only now: it may have been placed anew */
     assent_txn_free(backups.txn);
     backups.txn = NULL;
-    sim_at(&rig.sim, &backups.write_timer, rig.sim.now_us + sim_below(&rig.sim, THINK_US));
+    rig_after(&backups.write_timer, sim_below(&rig.sim, THINK_US), on_write, NULL);
 }
 
 static void on_write(void *arg)
@@ -169,16 +171,10 @@ static void keep_for(uint32_t ms, void (*then)(void))
 static void on_due(void *arg);
 static void on_page(struct call *call);
 
-static void after(uint64_t us, void (*fire)(void *arg))
-{
-    backups.timer.fire = fire;
-    sim_at(&rig.sim, &backups.timer, rig.sim.now_us + us);
-}
-
 static void rest(void)
 {
     backups.busy = false;
-    after(sim_below(&rig.sim, BETWEEN_US), on_due);
+    rig_after(&backups.timer, sim_below(&rig.sim, BETWEEN_US), on_due, NULL);
 }
 
 static void end(bool whole)
@@ -258,7 +254,7 @@ static void page_refused(const struct read *r)
     } else if (pruned || rig.stopping) {
         end(false);
     } else {
-        after(THINK_US, ask_page);
+        rig_after(&backups.timer, THINK_US, ask_page, NULL);
     }
 }
 
@@ -284,7 +280,7 @@ static void begin_pages(void)
 {
     uint64_t slow_us = rig.config.retention_ms * UINT64_C(1500);
     bool slow = rig.sim.now_us + slow_us < rig.config.duration_us && sim_one_in(&rig.sim, 3);
-    after(slow ? slow_us : 0, ask_page);
+    rig_after(&backups.timer, slow ? slow_us : 0, ask_page, NULL);
 }
 
 /* Mostly on the last one; or on any, or on none. */
@@ -381,7 +377,6 @@ void backups_start(void)
     if (!rig.config.backups)
         return;
     backups.keys = KEYS_EACH * rig.config.workload.prefixes;
-    backups.write_timer = (struct sim_timer){.fire = on_write};
     rig_add_client(&backups.client, 0);
     client_start(&backups.client);
     on_write(NULL);

@@ -42,10 +42,12 @@ static struct masters {
     bool prolonged;   /* because it was removed meanwhile */
 } masters;
 
+static void on_timer(void *arg);
+
 static void think(struct writer_client *w)
 {
     if (!rig.stopping)
-        sim_at(&rig.sim, &w->timer, rig.sim.now_us + sim_below(&rig.sim, THINK_US));
+        rig_after(&w->timer, sim_below(&rig.sim, THINK_US), on_timer, w);
 }
 
 /* ---- writing ---- */
@@ -167,7 +169,7 @@ static void on_isolation(void *arg)
     } else {
         isolate(now->replica[sim_below(&rig.sim, (uint64_t)now->replicas)].node, true);
     }
-    sim_at(&rig.sim, &masters.isolation, rig.sim.now_us + us);
+    rig_after(&masters.isolation, us, on_isolation, NULL);
 }
 
 /* Takes the writes out of the log that `master` says it refuses from `removed`. The oldest of them
@@ -277,16 +279,15 @@ void masters_check(void)
 
 void masters_start(void)
 {
-    masters = (struct masters){.isolation = {.fire = on_isolation}};
+    masters = (struct masters){0};
     for (int i = 0; i < rig.config.masters; i++) {
         struct writer_client *w = &masters.writer[i];
-        w->timer = (struct sim_timer){.fire = on_timer, .arg = w};
         rig_add_client(&w->client, i % rig.cluster->datacenters);
         client_start(&w->client);
         think(w);
     }
     if (rig.config.first_masters > 0 && !rig.config.doomed && rig.config.fault_every_us > 0)
-        sim_at(&rig.sim, &masters.isolation, rig.sim.now_us + sim_below(&rig.sim, ISOLATED_US));
+        rig_after(&masters.isolation, sim_below(&rig.sim, ISOLATED_US), on_isolation, NULL);
 }
 
 void masters_free(void)

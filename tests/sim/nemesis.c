@@ -56,8 +56,8 @@ static struct harm *harm_new(uint64_t for_us, void (*undo)(struct harm *h))
     while (*at != NULL && (*at)->active)
         at = &(*at)->next;
     struct harm *h = *at = *at != NULL ? *at : xcalloc(1, sizeof *h);
-    *h = (struct harm){h->next, {.fire = on_undo, .arg = h}, .active = true, .undo = undo};
-    sim_at(&rig.sim, &h->timer, rig.sim.now_us + for_us);
+    *h = (struct harm){.next = h->next, .active = true, .undo = undo};
+    rig_after(&h->timer, for_us, on_undo, h);
     return h;
 }
 
@@ -152,7 +152,7 @@ static void undo_storm(struct harm *h)
     start_later(h->machine, sim_below(&rig.sim, 50000));
     if (--h->left > 0 && !nemesis.stopped) {
         h->active = true;
-        sim_at(&rig.sim, &h->timer, rig.sim.now_us + sim_between(&rig.sim, 1000, 400000));
+        rig_after(&h->timer, sim_between(&rig.sim, 1000, 400000), on_undo, h);
     }
 }
 
@@ -586,7 +586,7 @@ static void on_watch(void *arg)
                 start_later(m, sim_below(&rig.sim, 500000));
         }
     }
-    sim_at(&rig.sim, &nemesis.watch, rig.sim.now_us + WATCH_US);
+    rig_after(&nemesis.watch, WATCH_US, on_watch, NULL);
 }
 
 /* ---- one harm after the other ---- */
@@ -683,8 +683,7 @@ static void on_next(void *arg)
         kind = (enum nemesis_kind)sim_below(&rig.sim, NEMESIS_KINDS);
     while (!rig.config.does[kind]);
     harms[kind]();
-    sim_at(&rig.sim, &nemesis.next,
-           rig.sim.now_us + sim_below(&rig.sim, 2 * rig.config.fault_every_us));
+    rig_after(&nemesis.next, sim_below(&rig.sim, 2 * rig.config.fault_every_us), on_next, NULL);
 }
 
 /* The participant dies, or stands still, or sees no coordinator any more, or is only not heard by
@@ -715,16 +714,13 @@ static void on_loss(void *arg)
     (void)arg;
     uint64_t how = sim_below(&rig.sim, 4), us = sim_between(&rig.sim, 1300000, 5000000);
     struct machine *m = some_participant();
-    sim_at(&rig.sim, &nemesis.loss, rig.sim.now_us + sim_between(&rig.sim, 2000000, 15000000));
+    rig_after(&nemesis.loss, sim_between(&rig.sim, 2000000, 15000000), on_loss, NULL);
     nemesis_lose_for(m, how, us);
 }
 
 void nemesis_init(struct workload *workload)
 {
     nemesis = (struct nemesis){.workload = workload};
-    nemesis.next = (struct sim_timer){.fire = on_next};
-    nemesis.watch = (struct sim_timer){.fire = on_watch};
-    nemesis.loss = (struct sim_timer){.fire = on_loss};
     steps_watch();
 }
 
@@ -741,11 +737,11 @@ void nemesis_free(void)
 void nemesis_start(void)
 {
     all_clocks_ahead();
-    sim_at(&rig.sim, &nemesis.watch, rig.sim.now_us);
+    rig_after(&nemesis.watch, 0, on_watch, NULL);
     if (rig.config.fault_every_us > 0)
-        sim_at(&rig.sim, &nemesis.next, rig.sim.now_us + 500000);
+        rig_after(&nemesis.next, 500000, on_next, NULL);
     if (rig.config.fault_every_us > 0 && rig.config.lease_ms > 0)
-        sim_at(&rig.sim, &nemesis.loss, rig.sim.now_us + 500000);
+        rig_after(&nemesis.loss, 500000, on_loss, NULL);
 }
 
 /* The followers miss the last writes, although they are only a moment behind when all else has

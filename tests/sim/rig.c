@@ -81,6 +81,13 @@ void rig_set_latencies(uint32_t low_us, uint32_t high_us)
                     low_us == high_us ? low_us : (uint32_t)sim_between(&rig.sim, low_us, high_us);
 }
 
+void rig_after(struct sim_timer *t, uint64_t us, void (*fire)(void *arg), void *arg)
+{
+    t->fire = fire;
+    t->arg = arg;
+    sim_at(&rig.sim, t, rig.sim.now_us + us);
+}
+
 bool rig_await(uint64_t us, bool (*holds)(void))
 {
     for (uint64_t at_us = 0; at_us < us && !rig.sim.failed; at_us += LOOK_US) {

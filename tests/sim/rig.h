@@ -35,6 +35,8 @@ void rig_add_client(struct client *c, int datacenter);
 void rig_start_client(struct client *c, int datacenter);
 /* Draws a one-way latency from each datacenter to each other one. */
 void rig_set_latencies(uint32_t low_us, uint32_t high_us);
+/* Sets or moves the timer, so that it calls `fire` in `us` microseconds. */
+void rig_after(struct sim_timer *t, uint64_t us, void (*fire)(void *arg), void *arg);
 /* Runs until the condition holds, and returns false if that takes longer than `us`. */
 bool rig_await(uint64_t us, bool (*holds)(void));
 

@@ -32,7 +32,7 @@ static void taken(struct await *a, struct machine *m, struct machine *other)
         return;
     a->machine = m;
     a->other = other;
-    sim_at(&rig.sim, &a->over, rig.sim.now_us);
+    rig_after(&a->over, 0, on_over, a);
 }
 
 /* ---- between the machines and their watch ---- */
@@ -68,8 +68,6 @@ void steps_watch(void)
         rig.machine[i].watch.sent = on_sent;
         rig.machine[i].watch.durable = on_durable;
     }
-    for (int i = 0; i < STEPS_MAX; i++)
-        steps.await[i].over = (struct sim_timer){.fire = on_over, .arg = &steps.await[i]};
 }
 
 void steps_clear(void)

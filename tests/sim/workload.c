@@ -1172,16 +1172,14 @@ static void on_final(void *arg);
 static void think(struct worker *w)
 {
     if (w->all->reading_all) {
-        w->timer.fire = on_final;
-        sim_at(&rig.sim, &w->timer, rig.sim.now_us + (w->ok ? 1000 : 300000));
+        rig_after(&w->timer, w->ok ? 1000 : 300000, on_final, w);
         return;
     }
     uint64_t think_us = only_watches(w) ? 0 : w->all->config.think_us;
     uint64_t us = 100 + sim_below(&rig.sim, 2 * think_us + 1);
     if (!w->all->funded)
         us += 10000;
-    w->timer.fire = on_think;
-    sim_at(&rig.sim, &w->timer, rig.sim.now_us + us);
+    rig_after(&w->timer, us, on_think, w);
 }
 
 static void on_final(void *arg)
@@ -1218,7 +1216,6 @@ struct workload *workload_new(void)
         w->all = all;
         w->index = i;
         w->op = w->weak = HISTORY_NEVER;
-        w->timer = (struct sim_timer){.fire = on_think, .arg = w};
         rig_add_client(&w->client, i % rig.cluster->datacenters);
         if (rig.sim.seed % 8 == 3 && i % 2 == 1) /* half of the clients have slow clocks */
             w->client.wall_offset_ms = -(int64_t)(rig.cluster->txid_skew_ms / 4 * 3);
@@ -1273,8 +1270,7 @@ void workload_kill_client(struct workload *all, int client, uint64_t back_after_
     w->watch.node = 0;
     w->watch.cursor = (struct watch_cursor){0};
     worker_clear(w);
-    w->timer.fire = on_think;
-    sim_at(&rig.sim, &w->timer, rig.sim.now_us + back_after_us);
+    rig_after(&w->timer, back_after_us, on_think, w);
 }
 
 static bool knows_a_coordinator(const struct cluster *known, const struct cluster *active)

@@ -61,8 +61,6 @@ static void world_begin(struct world *w, int coordinators, FILE *out)
                             .workload = {.clients = 1, .prefixes = 2, .prefix = {"p1/", "p2/"}}};
     rig_open(sim_config_cluster(&rig.config));
     rig_set_latencies(10000, 10000);
-    for (int i = 0; i < rig.machines; i++)
-        w->restart[i] = (struct sim_timer){.fire = on_restart, .arg = &rig.machine[i]};
     rig_start_machines();
     rig_start_client(&w->client, 0);
     sim_run_for(&rig.sim, CONNECT_US);
@@ -109,7 +107,7 @@ static void crash_now(struct world *w, const struct crash *c, const struct varia
     struct machine *m = &rig.machine[c->machine];
     sim_say(&rig.sim, "%s crashes", m->self->name);
     machine_crash(m, v->loss);
-    sim_at(&rig.sim, &w->restart[c->machine], rig.sim.now_us + v->down_us);
+    rig_after(&w->restart[c->machine], v->down_us, on_restart, m);
 }
 
 /* With everything at rest, both keys have the transaction's effect, or neither. */

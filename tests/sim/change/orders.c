@@ -385,7 +385,7 @@ static void on_ambush(void *arg)
         if (late != map->driver)
             nemesis_hold_back(late);
     } else if (rig.sim.now_us < orders.ambush_until_us) {
-        sim_at(&rig.sim, &orders.ambush, rig.sim.now_us + AMBUSH_US);
+        rig_after(&orders.ambush, AMBUSH_US, on_ambush, NULL);
     }
 }
 
@@ -499,7 +499,7 @@ static void on_care(void *arg)
     for (node_id node = 1; node <= (node_id)rig.config.coordinators; node++)
         if (cluster_node(view->cluster, node) == NULL)
             switch_off(view, node);
-    sim_at(&rig.sim, &orders.care, rig.sim.now_us + CARE_US);
+    rig_after(&orders.care, CARE_US, on_care, NULL);
 }
 
 /* ---- targets ---- */
@@ -581,11 +581,13 @@ static bool orders_miss_somebody(void)
     return orders.lost != 0 || orders.master_lost;
 }
 
+static void on_turn(void *arg);
+
 static void next_turn(struct admin *a)
 {
     if (!rig.stopping || orders_miss_somebody())
-        sim_at(&rig.sim, &a->turn,
-               rig.sim.now_us + sim_below(&rig.sim, 2 * SIM_ADMINS * rig.config.order_every_us));
+        rig_after(&a->turn, sim_below(&rig.sim, 2 * SIM_ADMINS * rig.config.order_every_us),
+                  on_turn, a);
 }
 
 static void on_ordered(struct call *call)
@@ -635,7 +637,7 @@ static void on_order(void *arg)
     a->call = client_order(&a->client, text, view, sim_between(&rig.sim, 500000, 15000000),
                            on_ordered, a);
     if (rig.config.fault_every_us > 0 && sim_one_in(&rig.sim, 5))
-        sim_at(&rig.sim, &a->strike, rig.sim.now_us + sim_below(&rig.sim, STRIKE_US));
+        rig_after(&a->strike, sim_below(&rig.sim, STRIKE_US), on_strike, a);
 }
 
 static void begin(struct admin *a)
@@ -643,7 +645,7 @@ static void begin(struct admin *a)
     if (a->call != NULL)
         return;
     client_ask_map(&a->client);
-    sim_at(&rig.sim, &a->order, rig.sim.now_us + sim_below(&rig.sim, LOOK_US));
+    rig_after(&a->order, sim_below(&rig.sim, LOOK_US), on_order, a);
 }
 
 /* A cluster of three survives the permanent loss of one coordinator at a time, so the previous
@@ -685,21 +687,16 @@ void orders_start(void)
         return;
     orders.targets = (struct targets){.sim = &rig.sim, .chosen = oracle_chosen(rig.oracle)};
     orders.doomed = sim_config_doomed(&rig.config);
-    orders.ambush = (struct sim_timer){.fire = on_ambush};
-    orders.care = (struct sim_timer){.fire = on_care};
     for (int i = 0; i < rig.config.spares; i++)
         orders.spare[i].entry = sim_config_spare(&rig.config, i);
     for (int i = 0; i < SIM_ADMINS; i++) {
         struct admin *a = &orders.admin[i];
-        a->turn = (struct sim_timer){.fire = on_turn, .arg = a};
-        a->order = (struct sim_timer){.fire = on_order, .arg = a};
-        a->strike = (struct sim_timer){.fire = on_strike, .arg = a};
         rig_add_client(&a->client, i % rig.cluster->datacenters);
         client_start(&a->client);
         next_turn(a);
     }
     if (rig.config.spares > 0)
-        sim_at(&rig.sim, &orders.care, rig.sim.now_us + CARE_US);
+        rig_after(&orders.care, CARE_US, on_care, NULL);
 }
 
 void orders_free(void)

@@ -14,8 +14,7 @@ static struct primaries {
 
 static void later(void (*fire)(void *arg), uint64_t low_us, uint64_t high_us)
 {
-    primaries.timer.fire = fire;
-    sim_at(&rig.sim, &primaries.timer, rig.sim.now_us + sim_between(&rig.sim, low_us, high_us));
+    rig_after(&primaries.timer, sim_between(&rig.sim, low_us, high_us), fire, NULL);
 }
 
 /* The prefix that is being harmed, or NULL if it has no primary now. */

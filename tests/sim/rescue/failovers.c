@@ -81,7 +81,7 @@ static void on_write(void *arg)
     }
     over.bulk -= over.bulk > 0;
     client_commit(&over.client, txn, TIMEOUT_US, NULL, NULL);
-    sim_at(&rig.sim, &over.write, rig.sim.now_us + sim_below(&rig.sim, 60000));
+    rig_after(&over.write, sim_below(&rig.sim, 60000), on_write, NULL);
 }
 
 /* ---- faults ---- */
@@ -106,7 +106,7 @@ static void crash_follower(int part)
     machine_crash(rig_participant(parts[part].follows),
                   sim_one_in(&rig.sim, 2) ? DISKS_LOSE_POWER : DISKS_LOSE_PROCESS);
     const uint64_t most_us = sim_one_in(&rig.sim, 2) ? 600000 : 2 * LOST_US;
-    sim_at(&rig.sim, &over.revive, rig.sim.now_us + sim_between(&rig.sim, 10000, most_us));
+    rig_after(&over.revive, sim_between(&rig.sim, 10000, most_us), on_revive, NULL);
 }
 
 /* One at a time: two coordinators must be there for anything to be decided. */
@@ -120,11 +120,11 @@ static void on_upset(void *arg)
     if (over.down == NULL && m->state == MACHINE_RUNNING && sim_one_in(&rig.sim, 2)) {
         machine_crash(m, sim_one_in(&rig.sim, 2) ? DISKS_LOSE_POWER : DISKS_LOSE_PROCESS);
         over.down = m;
-        sim_at(&rig.sim, &over.restart, rig.sim.now_us + sim_between(&rig.sim, 10000, 1500000));
+        rig_after(&over.restart, sim_between(&rig.sim, 10000, 1500000), on_restart, NULL);
     } else if (m->state == MACHINE_RUNNING) {
         machine_pause(m, rig.sim.now_us + sim_between(&rig.sim, 10000, 900000));
     }
-    sim_at(&rig.sim, &over.upset, rig.sim.now_us + sim_between(&rig.sim, 200000, 4000000));
+    rig_after(&over.upset, sim_between(&rig.sim, 200000, 4000000), on_upset, NULL);
 }
 
 /* ---- time ---- */
@@ -172,6 +172,8 @@ static bool all_are_back(void)
 
 /* ---- the failover ---- */
 
+static void on_order(void *arg);
+
 /* What the answer says is what must have happened. An order whose answer was lost is repeated, and
  * told to be done, or that the map has changed: then it is looked at again. */
 static void on_ordered(struct call *call)
@@ -185,14 +187,14 @@ static void on_ordered(struct call *call)
         return;
     }
     if (over.ordering && (assent_maybe_committed(a->status) || a->status == ASSENT_NOT_SENT)) {
-        sim_at(&rig.sim, &over.again, rig.sim.now_us + AGAIN_US);
+        rig_after(&over.again, AGAIN_US, on_order, NULL);
         return;
     }
     bool told = a->status == ASSENT_OK && failover_plan_decode(blob_bytes(a->history), &plan);
     blob_unref(a->history);
     if (!told) {
         over.cut = 0;
-        sim_at(&rig.sim, &over.again, rig.sim.now_us + AGAIN_US);
+        rig_after(&over.again, AGAIN_US, on_order, NULL);
         return;
     }
     bool all = plan.n == (uint32_t)over.orphans;
@@ -201,7 +203,7 @@ static void on_ordered(struct call *call)
     over.map = a->number;
     over.cut = all ? plan.cut : 0;
     failover_plan_free(&plan);
-    sim_at(&rig.sim, &over.again, rig.sim.now_us + (all ? 0 : AGAIN_US));
+    rig_after(&over.again, all ? 0 : AGAIN_US, on_order, NULL);
 }
 
 /* Asks what would be lost, or orders the cut that was told. */
@@ -308,11 +310,6 @@ static void begin(uint64_t seed, FILE *out)
         m->sync_us = (uint32_t)sim_between(&rig.sim, 50, 3000);
     }
     rig_start_machines();
-    over.write = (struct sim_timer){.fire = on_write};
-    over.upset = (struct sim_timer){.fire = on_upset};
-    over.restart = (struct sim_timer){.fire = on_restart};
-    over.revive = (struct sim_timer){.fire = on_revive};
-    over.again = (struct sim_timer){.fire = on_order};
     rig_start_client(&over.client, 1);
 }
 
@@ -471,7 +468,7 @@ static void run(void)
     over.writes = true;
     on_write(NULL);
     if (!over.switches)
-        sim_at(&rig.sim, &over.upset, rig.sim.now_us + sim_below(&rig.sim, 4000000));
+        rig_after(&over.upset, sim_below(&rig.sim, 4000000), on_upset, NULL);
     sim_run_for(&rig.sim, sim_between(&rig.sim, 300000, over.switches ? 2000000 : 4000000));
     if (over.switches)
         lose_during_switch();
@@ -481,7 +478,7 @@ static void run(void)
     if (over.switches) { /* by then it is clear which followers have become full */
         sim_run_for(&rig.sim, 2 * LOST_US);
         rig_await(FOLLOW_US, none_joins);
-        sim_at(&rig.sim, &over.upset, rig.sim.now_us + sim_below(&rig.sim, NOTED_US));
+        rig_after(&over.upset, sim_below(&rig.sim, NOTED_US), on_upset, NULL);
     }
     over.writes = false;
     fail_over();

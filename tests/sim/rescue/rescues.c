@@ -90,7 +90,7 @@ static void on_write(void *arg)
     }
     client_commit(&d->client, txn, TIMEOUT_US, on_committed, d);
     if (d->txns < TXNS)
-        sim_at(&rig.sim, &d->write, rig.sim.now_us + sim_below(&rig.sim, 40000));
+        rig_after(&d->write, sim_below(&rig.sim, 40000), on_write, d);
 }
 
 /* The key tells which transaction it is: its client may be using another id by now. */
@@ -428,7 +428,6 @@ static void begin(struct disaster *d)
         rig.machine[i].watch = ledger_machine_watch(&d->ledger);
     nemesis_init(NULL);
     rig_start_machines();
-    d->write = (struct sim_timer){.fire = on_write, .arg = d};
     rig_add_client(&d->client, (int)sim_below(&rig.sim, 3));
     d->client.watch = ledger_client_watch(&d->ledger);
     client_start(&d->client);
