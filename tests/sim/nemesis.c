@@ -390,7 +390,7 @@ static void clog_links(void)
 
 static void undo_slow(struct harm *h)
 {
-    net_slow(&rig.net, h->from, h->to, 0);
+    rig.net.slow[h->from][h->to] = 0;
 }
 
 static void slow_link(void)
@@ -399,7 +399,7 @@ static void slow_link(void)
     sim_fault(&rig.sim, SIM_LINK_SLOW);
     h->from = (int)sim_below(&rig.sim, (uint64_t)rig.net.ends);
     h->to = (int)sim_below(&rig.sim, (uint64_t)rig.net.ends);
-    net_slow(&rig.net, h->from, h->to, (uint8_t)sim_between(&rig.sim, 1, 5));
+    rig.net.slow[h->from][h->to] = (uint8_t)sim_between(&rig.sim, 1, 5);
 }
 
 /* ---- disks ---- */

@@ -30,7 +30,9 @@ struct packet {
 struct conn_side {
     LIST_ENTRY(conn_side) link; /* of the end, while it may be up */
     struct conn *conn;
-    struct net_end *end; /* NULL once the process or the connection has left this side */
+    struct conn_side *opposite;
+    struct net_end *process; /* It stays, whatever becomes of that process. */
+    struct net_end *end;     /* NULL once the process or the connection has left this side */
     struct net_peer other;
     bool up;
     STAILQ_HEAD(, packet) inbox;
@@ -41,7 +43,6 @@ struct conn_side {
 struct conn {
     struct net *net;
     bool broken;
-    int from[2]; /* index of the process on side i, whatever became of it */
     struct conn_side side[2];
 };
 
@@ -61,29 +62,28 @@ static void say_of(const struct net_end *a, const char *what, const struct net_e
 
 /* ---- links ---- */
 
-static bool may_fail(int from, int to)
+static bool may_fail(const struct net_end *from, const struct net_end *to)
 {
-    return from < NET_ENDS_MAX && to < NET_ENDS_MAX;
+    return from->index < NET_ENDS_MAX && to->index < NET_ENDS_MAX;
 }
 
-static bool is_cut(const struct net *n, int from, int to)
+static bool is_cut(const struct net_end *from, const struct net_end *to)
 {
-    return may_fail(from, to) && n->cut[from][to] != 0;
+    return may_fail(from, to) && from->net->cut[from->index][to->index] != 0;
 }
 
-static uint64_t latency(struct net *n, int from, int to)
+static uint32_t one_way_us(const struct net_end *from, const struct net_end *to)
 {
-    uint32_t base = n->latency_us[n->end[from]->datacenter][n->end[to]->datacenter];
-    uint64_t us = base > 0 ? base : LOCAL_LATENCY_US;
-    us += sim_below(n->sim, n->jitter_us + 1);
-    us += n->extra_us[n->end[from]->datacenter][n->end[to]->datacenter];
-    return may_fail(from, to) ? us << n->slow[from][to] : us;
+    uint32_t us = from->net->latency_us[from->datacenter][to->datacenter];
+    return us > 0 ? us : LOCAL_LATENCY_US;
 }
 
-static uint64_t round_trip(const struct net *n, int a, int b)
+static uint64_t latency(const struct net_end *from, const struct net_end *to)
 {
-    uint32_t base = n->latency_us[n->end[a]->datacenter][n->end[b]->datacenter];
-    return 2 * (uint64_t)(base > 0 ? base : LOCAL_LATENCY_US);
+    struct net *n = from->net;
+    uint64_t us = one_way_us(from, to) + sim_below(n->sim, n->jitter_us + 1);
+    us += n->extra_us[from->datacenter][to->datacenter];
+    return may_fail(from, to) ? us << n->slow[from->index][to->index] : us;
 }
 
 /* ---- connections ---- */
@@ -123,9 +123,7 @@ static void inbox_arm(struct conn_side *s)
 
 static void inbox_add(struct conn_side *s, enum packet_kind kind, struct msg *m)
 {
-    struct conn *c = s->conn;
-    int to = s == &c->side[0] ? 0 : 1;
-    uint64_t due = c->net->sim->now_us + latency(c->net, c->from[1 - to], c->from[to]);
+    uint64_t due = s->conn->net->sim->now_us + latency(s->opposite->process, s->process);
     const struct packet *last = STAILQ_LAST(&s->inbox, packet, link);
     struct packet *p = xcalloc(1, sizeof *p);
     p->kind = kind;
@@ -155,13 +153,12 @@ static void side_leave(struct conn_side *s)
 static void side_down(struct conn_side *s, bool tell)
 {
     struct conn *c = s->conn;
-    struct conn_side *other = &c->side[s == &c->side[0] ? 1 : 0];
     struct net_end *e = s->end;
     struct net_peer peer = s->other;
     bool was_up = s->up;
     c->broken = true;
-    if (tell && other->end != NULL)
-        inbox_add(other, PACKET_DOWN, NULL);
+    if (tell && s->opposite->end != NULL)
+        inbox_add(s->opposite, PACKET_DOWN, NULL);
     side_leave(s);
     conn_free_if_done(c);
     if (was_up && e != NULL)
@@ -190,7 +187,7 @@ static void side_up(struct conn_side *s)
     }
     s->up = true;
     e->to_node[s->other.node] = s;
-    say_of(e, "connected to", e->net->end[s->conn->from[s == &s->conn->side[0] ? 1 : 0]]);
+    say_of(e, "connected to", s->opposite->process);
     e->handlers.up(e->arg, &s->other);
 }
 
@@ -198,11 +195,8 @@ static void side_up(struct conn_side *s)
 
 static bool knows(const struct net_end *e, const struct net_end *other)
 {
-    const struct cluster_node *node = cluster_node(e->cluster, other->node);
-    for (int i = 0; node != NULL && i < node->keys; i++)
-        if (memcmp(node->key[i], other->key, NOISE_KEY_BYTES) == 0)
-            return true;
-    return other->key == NULL;
+    return other->key == NULL ||
+           cluster_node_has_key(cluster_node(e->cluster, other->node), other->key);
 }
 
 void net_follow(struct net_end *e, const struct cluster *cluster)
@@ -220,7 +214,7 @@ void net_follow(struct net_end *e, const struct cluster *cluster)
         free(d);
     }
     while (s != NULL) {
-        const struct net_end *other = e->net->end[s->conn->from[s == &s->conn->side[0] ? 1 : 0]];
+        const struct net_end *other = s->opposite->process;
         bool may_answer = e->key == NULL && cluster_node(cluster, other->node) == NULL;
         if (knows(e, other) || may_answer) {
             s = LIST_NEXT(s, link);
@@ -253,9 +247,8 @@ static void deliver(struct conn_side *s, struct msg *m)
     struct net_end *e = s->end;
     struct net *n = e->net;
     struct net_peer peer = s->other;
-    const struct net_end *from = n->end[s->conn->from[s == &s->conn->side[0] ? 1 : 0]];
     m = n->coded ? through_codec(n->sim, m) : msg_ref(m);
-    trace_message(n, from->name, e->name, m);
+    trace_message(n, s->opposite->process->name, e->name, m);
     n->messages++;
     e->handlers.message(e->arg, &peer, m);
     sim_point(n->sim, e->index);
@@ -265,25 +258,18 @@ static void deliver(struct conn_side *s, struct msg *m)
 static void on_arrival(void *arg)
 {
     struct conn_side *s = arg;
-    struct conn *c = s->conn;
-    struct net *n = c->net;
-    int to = s == &c->side[0] ? 0 : 1;
     struct packet *p = STAILQ_FIRST(&s->inbox);
-    if (s->end->paused || is_cut(n, c->from[1 - to], c->from[to]))
+    if (s->end->paused || is_cut(s->opposite->process, s->process))
         return; /* armed again when that ends */
     STAILQ_REMOVE_HEAD(&s->inbox, link);
     inbox_arm(s);
-    struct msg *m = p->msg;
-    enum packet_kind kind = p->kind;
-    p->msg = NULL;
-    packet_free(p);
-    if (kind == PACKET_DOWN)
+    if (p->kind == PACKET_DOWN)
         side_down(s, false);
-    else if (kind == PACKET_UP)
+    else if (p->kind == PACKET_UP)
         side_up(s);
     else if (s->up)
-        deliver(s, m);
-    msg_unref(m);
+        deliver(s, p->msg);
+    packet_free(p);
 }
 
 static void rearm_inboxes(struct net *n)
@@ -304,15 +290,14 @@ static void on_tick(void *arg)
         struct conn_side *s, *next;
         for (s = LIST_FIRST(&e->conns); s != NULL; s = next) {
             next = LIST_NEXT(s, link);
-            int to = s == &s->conn->side[0] ? 0 : 1, from = s->conn->from[1 - to];
-            bool quiet =
-                is_cut(n, from, i) || s->conn->side[1 - to].end == NULL || n->end[from]->paused;
+            const struct net_end *from = s->opposite->process;
+            bool quiet = is_cut(from, e) || s->opposite->end == NULL || from->paused;
             if (!quiet || e->paused) {
                 s->cut_since_us = 0;
             } else if (s->cut_since_us == 0) {
                 s->cut_since_us = n->sim->now_us;
             } else if (n->sim->now_us - s->cut_since_us > n->silent_us) {
-                say_of(e, "gives up", n->end[from]);
+                say_of(e, "gives up", from);
                 side_down(s, true);
                 next = LIST_FIRST(&e->conns); /* the handler may have changed the list */
             }
@@ -326,14 +311,14 @@ static void on_tick(void *arg)
 static struct conn_side *side_open(struct conn *c, int i, struct net_end *e, struct net_end *other)
 {
     struct conn_side *s = &c->side[i];
-    c->from[i] = e->index;
+    s->opposite = &c->side[1 - i];
+    s->process = s->end = e;
     s->conn = c;
-    s->end = e;
     s->other = (struct net_peer){.node = other->node,
                                  .conn = ++e->last_conn,
                                  .incarnation = other->incarnation,
                                  .client = other->node == 0 ? &other->client : NULL,
-                                 .rtt_us = (uint32_t)round_trip(e->net, e->index, other->index)};
+                                 .rtt_us = 2 * one_way_us(e, other)};
     STAILQ_INIT(&s->inbox);
     s->arrival = (struct sim_timer){.fire = on_arrival, .arg = s};
     LIST_INSERT_HEAD(&e->conns, s, link);
@@ -348,8 +333,8 @@ static void on_dial(void *arg)
     bool connected = side_to(e, addr_node(d->node)) != NULL;
     uint64_t wait = DIAL_MAX_US / 4;
     if (!connected || d->again) {
-        bool reached = to->up && !to->paused && !e->paused && !is_cut(n, e->index, to->index) &&
-                       !is_cut(n, to->index, e->index) && knows(e, to) && knows(to, e);
+        bool reached = to->up && !to->paused && !e->paused && !is_cut(e, to) && !is_cut(to, e) &&
+                       knows(e, to) && knows(to, e);
         if (reached) {
             struct conn *c = xcalloc(1, sizeof *c);
             c->net = n;
@@ -383,10 +368,9 @@ void net_dial(struct net_end *e, node_id node)
     d->next = e->dials;
     d->timer = (struct sim_timer){.fire = on_dial, .arg = d};
     e->dials = d;
-    int to = net_end_of(e->net, node)->index;
-    sim_at(e->net->sim, &d->timer,
-           e->net->sim->now_us + round_trip(e->net, e->index, to) +
-               sim_below(e->net->sim, DIAL_MIN_US));
+    struct sim *sim = e->net->sim;
+    const uint32_t round_trip_us = 2 * one_way_us(e, net_end_of(e->net, node));
+    sim_at(sim, &d->timer, sim->now_us + round_trip_us + sim_below(sim, DIAL_MIN_US));
 }
 
 /* ---- processes ---- */
@@ -447,10 +431,9 @@ bool net_send(struct net_end *e, struct addr to, struct msg *m)
     struct conn_side *s = side_to(e, to);
     if (s == NULL)
         return false;
-    struct conn_side *other = &s->conn->side[s == &s->conn->side[0] ? 1 : 0];
-    if (!s->conn->broken &&
-        other->end != NULL) /* Otherwise the sender does not know of the loss yet. */
-        inbox_add(other, PACKET_MESSAGE, m);
+    /* Otherwise the sender does not know of the loss yet. */
+    if (!s->conn->broken && s->opposite->end != NULL)
+        inbox_add(s->opposite, PACKET_MESSAGE, m);
     return true;
 }
 
@@ -485,11 +468,6 @@ void net_cut(struct net *n, int from, int to, bool cut)
         n->cut[from][to]--;
     if (!cut)
         rearm_inboxes(n);
-}
-
-void net_slow(struct net *n, int from, int to, uint8_t slow)
-{
-    n->slow[from][to] = slow;
 }
 
 /* Drops a random number of messages from the end of the inbox, and closes it. */
@@ -539,13 +517,12 @@ bool net_reset(struct net *n, struct net_end *e)
     return false;
 }
 
-bool net_replace(struct net *n, struct net_end *e)
+void net_replace(struct net *n, struct net_end *e)
 {
     for (struct net_dial *d = e->dials; d != NULL; d = d->next)
         if (side_to(e, addr_node(d->node)) != NULL && sim_one_in(n->sim, 2)) {
             d->again = true;
             sim_at(n->sim, &d->timer, n->sim->now_us);
-            return true;
+            return;
         }
-    return false;
 }

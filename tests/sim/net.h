@@ -66,8 +66,8 @@ struct net {
     uint32_t latency_us[NET_DATACENTERS_MAX][NET_DATACENTERS_MAX]; /* one way */
     uint32_t jitter_us;
     uint64_t silent_us; /* a connection whose link was cut for so long is given up */
-    uint8_t cut[NET_ENDS_MAX][NET_ENDS_MAX]; /* from, to: how many faults cut it */
-    uint8_t slow[NET_ENDS_MAX][NET_ENDS_MAX];
+    uint8_t cut[NET_ENDS_MAX][NET_ENDS_MAX];  /* from, to: how many faults cut it */
+    uint8_t slow[NET_ENDS_MAX][NET_ENDS_MAX]; /* latency times 2 to the power of this */
     uint32_t extra_us[NET_DATACENTERS_MAX]
                      [NET_DATACENTERS_MAX]; /* added to latency_us by a fault */
     struct sim_timer tick;
@@ -101,13 +101,11 @@ struct net_end *net_end_of(const struct net *n, node_id node);
 /* ---- faults ---- */
 
 void net_cut(struct net *n, int from, int to, bool cut);
-/* Latency times 2 to the power of `slow`. */
-void net_slow(struct net *n, int from, int to, uint8_t slow);
 /* Resets a random connection, of this end if it is not NULL: what is under way in each direction
  * arrives up to some point, and the rest is lost. False: there is none. */
 bool net_reset(struct net *n, struct net_end *e);
 /* A dialled node is dialled once more although it is connected; the new connection replaces the
  * old. */
-bool net_replace(struct net *n, struct net_end *e);
+void net_replace(struct net *n, struct net_end *e);
 
 #endif
