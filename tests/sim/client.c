@@ -145,10 +145,10 @@ static bool call_send(struct call *call, node_id to, struct msg *m)
     bool sent = net_send(&c->end, addr_node(to), m);
     if (sent && m->type == MSG_COMMIT) {
         call->commit = msg_ref(m);
-        call->home = to;
         stray_send(c, m, false);
     }
-    if (sent && m->type == MSG_OUTCOME && call->commit != NULL && to != call->home)
+    if (sent && m->type == MSG_OUTCOME && call->commit != NULL &&
+        to != call->commit->head.home.node)
         sim_fault(c->sim, SIM_CLIENT_ASKED_ELSEWHERE);
     msg_unref(m);
     return sent;
@@ -205,7 +205,7 @@ static struct call_event event_of(struct client *c, enum call_event_kind kind, n
     }
     return (struct call_event){.kind = kind,
                                .now_us = c->sim->now_us,
-                               .ts = hlc_now(&c->clock, client_wall_ms(c)),
+                               .ts = client_now(c),
                                .roster = &c->roster,
                                .node = node};
 }
@@ -221,12 +221,10 @@ static void on_call_timer(void *arg)
 static void tell_all(struct client *c, enum call_event_kind kind, node_id node)
 {
     struct call_event ev = event_of(c, kind, node);
-    struct call *call = LIST_FIRST(&c->calls), *next;
-    for (; call != NULL; call = next) {
-        next = LIST_NEXT(call, link); /* done() inserts at the head only */
+    struct call *call, *next;
+    LIST_FOREACH_SAFE (call, &c->calls, link, next) /* done() inserts at the head only */
         if (call->begun && step(call, ev))
             call_finish(call);
-    }
 }
 
 /* Not at once: done() never comes before the function that starts the call has returned. */
@@ -335,36 +333,24 @@ struct call *client_read(struct client *c, struct blob *ops, const struct client
     return call;
 }
 
-struct call *client_order(struct client *c, struct blob *text, const struct view *view,
-                          uint64_t timeout_us, void (*done)(struct call *call), void *arg)
+struct call *client_request(struct client *c, struct order_config config, uint64_t timeout_us,
+                            void (*done)(struct call *call), void *arg)
 {
     struct call *call = call_new(c, CALL_ORDER, done, arg);
-    const struct order_config config = {.request = ++c->last_request,
-                                        .deadline_us = c->sim->now_us + timeout_us,
-                                        .seed = prng_u64(&c->sim->prng),
-                                        .text = text,
-                                        .complete = text == NULL,
-                                        .described = view->map->described};
-    call->text = text;
+    config.request = ++c->last_request;
+    config.deadline_us = c->sim->now_us + timeout_us;
+    config.seed = prng_u64(&c->sim->prng);
+    call->text = config.text != NULL ? config.text : config.to;
     order_init(&call->order, &config);
     return call;
 }
 
-struct call *client_fail_over(struct client *c, struct blob *to, struct blob *prefixes,
-                              uint32_t map, hlc_ts cut, uint64_t timeout_us,
-                              void (*done)(struct call *call), void *arg)
+struct call *client_order(struct client *c, struct blob *text, const struct view *view,
+                          uint64_t timeout_us, void (*done)(struct call *call), void *arg)
 {
-    struct call *call = call_new(c, CALL_ORDER, done, arg);
-    const struct order_config config = {.request = ++c->last_request,
-                                        .deadline_us = c->sim->now_us + timeout_us,
-                                        .seed = prng_u64(&c->sim->prng),
-                                        .to = to,
-                                        .prefixes = prefixes,
-                                        .map = map,
-                                        .cut = cut};
-    call->text = to;
-    order_init(&call->order, &config);
-    return call;
+    const struct order_config config = {
+        .text = text, .complete = text == NULL, .described = view->map->described};
+    return client_request(c, config, timeout_us, done, arg);
 }
 
 void client_ask_map(struct client *c)
@@ -403,8 +389,9 @@ static void on_up(void *arg, const struct net_peer *peer)
     tell_all(c, CALL_EVENT_UP, peer->node);
 }
 
-static void lost(struct client *c, node_id node)
+static void on_unreachable(void *arg, node_id node)
 {
+    struct client *c = arg;
     c->roster.node[node].up = false;
     c->roster.node[node].failing = true;
     tell_all(c, CALL_EVENT_DOWN, node);
@@ -412,12 +399,7 @@ static void lost(struct client *c, node_id node)
 
 static void on_down(void *arg, const struct net_peer *peer)
 {
-    lost(arg, peer->node);
-}
-
-static void on_unreachable(void *arg, node_id node)
-{
-    lost(arg, node);
+    on_unreachable(arg, peer->node);
 }
 
 static bool concerns(const struct call *call, const struct msg *m)
@@ -430,12 +412,6 @@ static bool concerns(const struct call *call, const struct msg *m)
         return call->kind == CALL_ORDER && call->order.config.request == m->map_ordered.request;
     return (call->kind == CALL_COMMIT || call->kind == CALL_QUESTION) &&
            txid_equal(&call->pursuit.config.head.txid, &m->head.txid);
-}
-
-static void roster_follow(struct client *c)
-{
-    const struct view *view = c->views.newest;
-    roster_set_nodes(&c->roster, view->cluster, view->datacenter);
 }
 
 static void dial_coordinators(struct client *c)
@@ -452,17 +428,16 @@ static void hear_map(struct client *c, const struct msg *m)
     if (!views_hear(&c->views, m))
         return;
     if (c->views.newest->cluster != before) {
-        roster_follow(c);
+        roster_set_nodes(&c->roster, c->views.newest->cluster, c->views.newest->datacenter);
         if (c->alive) {
             dial_coordinators(c);
             net_follow(&c->end, c->views.newest->cluster);
         }
     }
     struct call_event tick = event_of(c, CALL_EVENT_TICK, 0);
-    struct call *call = LIST_FIRST(&c->calls), *next;
-    for (; call != NULL; call = next) {
+    struct call *call, *next;
+    LIST_FOREACH_SAFE (call, &c->calls, link, next) {
         struct read_config place = call->read.config;
-        next = LIST_NEXT(call, link);
         if (call->kind != CALL_READ || !call->begun ||
             place_again(c->views.newest, &place) != ASSENT_OK)
             continue;
@@ -495,9 +470,8 @@ static void on_message(void *arg, const struct net_peer *peer, struct msg *m)
     ev.result = m;
     if (m->type == MSG_RESULT && c->watch.result != NULL)
         c->watch.result(c->watch.arg, c, peer->node, m);
-    struct call *call = LIST_FIRST(&c->calls), *next;
-    for (; call != NULL; call = next) {
-        next = LIST_NEXT(call, link);
+    struct call *call, *next;
+    LIST_FOREACH_SAFE (call, &c->calls, link, next) {
         if (!concerns(call, m))
             continue;
         if (m->type == MSG_READ_RESULT && c->watch.read_result != NULL)
@@ -518,7 +492,7 @@ void client_init(struct client *c, struct sim *sim, struct net *net, const struc
     views_open(&c->views, cluster, datacenter);
     LIST_INIT(&c->calls);
     LIST_INIT(&c->strays);
-    roster_follow(c);
+    roster_set_nodes(&c->roster, c->views.newest->cluster, c->views.newest->datacenter);
     c->end.role = ROLE_CLIENT;
     c->end.datacenter = datacenter;
     memcpy(c->end.name, self->name, sizeof c->end.name);

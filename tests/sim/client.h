@@ -29,7 +29,6 @@ struct call {
     struct blob *text;     /* of a read its operations, of an order the cluster file; owned */
     assent_status refused; /* a read that the client's own view does not allow */
     struct msg *commit;    /* as it left; NULL: it has not */
-    node_id home;
     struct sim_timer timer;
     /* Once, unless the client dies first. May start calls. The call is freed after it.
      * It may be NULL. */
@@ -99,11 +98,10 @@ struct call *client_read(struct client *c, struct blob *ops, const struct client
  * a text, it fetches the complete history. */
 struct call *client_order(struct client *c, struct blob *text, const struct view *view,
                           uint64_t timeout_us, void (*done)(struct call *call), void *arg);
-/* Those in `to` shall take over, or what would be lost by that? As in FAILOVER; takes over the
- * reference to `to`, and borrows `prefixes`. */
-struct call *client_fail_over(struct client *c, struct blob *to, struct blob *prefixes,
-                              uint32_t map, hlc_ts cut, uint64_t timeout_us,
-                              void (*done)(struct call *call), void *arg);
+/* Sends any request of order.h, such as FAILOVER. It sets the request's number, deadline and seed.
+ * It takes over the reference to `text` or `to`, and borrows `prefixes`. */
+struct call *client_request(struct client *c, struct order_config config, uint64_t timeout_us,
+                            void (*done)(struct call *call), void *arg);
 /* Asks some coordinator for its map. */
 void client_ask_map(struct client *c);
 /* Its clock: the wall clock, and all that it has heard. */

@@ -214,8 +214,9 @@ static void on_order(void *arg)
     for (int i = 0; i < PREFIXES; i++)
         writer_u16(&to, rig_participant(parts[i].follows)->self->id);
     over.ordering = over.cut != 0;
-    client_fail_over(&over.client, writer_blob(&to), over.named, over.map, over.cut, TIMEOUT_US,
-                     on_ordered, NULL);
+    const struct order_config order = {
+        .to = writer_blob(&to), .prefixes = over.named, .map = over.map, .cut = over.cut};
+    client_request(&over.client, order, TIMEOUT_US, on_ordered, NULL);
 }
 
 /* ---- what is there ---- */
