@@ -104,7 +104,7 @@ uint32_t chosen_set(const struct chosen *c, node_id node, uint32_t epoch, int *f
 
 bool chosen_has_set(const struct chosen *c, node_id node, uint32_t epoch)
 {
-    const struct map *map = epoch < c->steps ? c->step[epoch].map : NULL;
+    const struct map *map = chosen_map(c, epoch);
     return map == NULL || map->set.at <= c->durable[node];
 }
 
@@ -114,20 +114,6 @@ struct chosen_stats chosen_stats(const struct chosen *c)
 }
 
 /* ---- one after the other ---- */
-
-static void count(struct chosen *c, const struct map *before, const struct map *map)
-{
-    c->stats.maps++;
-    c->stats.listed += map->listed;
-    c->stats.sets += map->set.at == map->number;
-    for (int i = 0; i < map->placements && map->described == before->described; i++)
-        for (int k = 0; k < map->placement[i].replicas; k++) {
-            bool was = before->placement[i].replica[k].state == REPLICA_FULL;
-            bool is = map->placement[i].replica[k].state == REPLICA_FULL;
-            c->stats.dropped += was && !is;
-            c->stats.returned += !was && is;
-        }
-}
 
 static void count_majority(struct chosen *c, const struct map *before, const struct map *map)
 {
@@ -173,80 +159,59 @@ static void check_kept(struct chosen *c, const struct step *before, const struct
     }
 }
 
-static bool is_whole(const struct map_placement *p)
+/* Who leaves, and is there, waits until the others are full, and goes when it knows. This and the
+ * next check are about replica k of placement i. */
+static void check_leaving(struct chosen *c, const struct map *before, const struct map *map, int i,
+                          int k)
 {
-    for (int i = 0; i < p->replicas; i++)
-        if (!p->replica[i].going && !p->replica[i].follows && !replica_is_ready(&p->replica[i]))
-            return false;
-    return true;
+    const struct map_placement *p = &before->placement[i];
+    enum replica_state was = p->replica[k].state, is = map->placement[i].replica[k].state;
+    node_id node = p->replica[k].node;
+    const char *name = net_end_of(c->net, node)->name;
+    if (was == REPLICA_FULL && is == REPLICA_LEAVING && map_awaits(p))
+        sim_fail(c->sim, "map", "map %u: %s leaves before the others are full", map->number, name);
+    bool knows = was == REPLICA_LEAVING && c->said[node] >= before->number;
+    if ((was == REPLICA_FULL || was == REPLICA_LEAVING) && is == REPLICA_OUT &&
+        map->cause == MAP_LEFT && !knows)
+        sim_fail(c->sim, "map", "map %u: %s is taken out before it knows that it leaves",
+                 map->number, name);
 }
 
-/* Who leaves, and is there, waits until the others are full, and goes when it knows. */
-static void check_leaving(struct chosen *c, const struct map *before, const struct map *map)
+/* The replica was full, and is no longer. */
+static void check_demoted(struct chosen *c, const struct map *before, const struct step *now, int i,
+                          int k)
 {
-    for (int i = 0; i < map->placements; i++) {
-        const struct map_placement *p = &before->placement[i];
-        for (int k = 0; k < p->replicas; k++) {
-            enum replica_state was = p->replica[k].state;
-            enum replica_state is = map->placement[i].replica[k].state;
-            node_id node = p->replica[k].node;
-            const char *name = net_end_of(c->net, node)->name;
-            if (was == REPLICA_FULL && is == REPLICA_LEAVING && !is_whole(p))
-                sim_fail(c->sim, "map", "map %u: %s leaves before the others are full", map->number,
-                         name);
-            bool knows = was == REPLICA_LEAVING && c->said[node] >= before->number;
-            if ((was == REPLICA_FULL || was == REPLICA_LEAVING) && is == REPLICA_OUT &&
-                map->cause == MAP_LEFT && !knows)
-                sim_fail(c->sim, "map", "map %u: %s is taken out before it knows that it leaves",
-                         map->number, name);
-        }
-    }
+    const struct map *map = now->map;
+    const struct map_replica *r = &map->placement[i].replica[k];
+    const struct net_end *end = net_end_of(c->net, r->node);
+    const bool has_lease = machine_status(end->arg, "has_lease") == 1;
+    /* What a master has committed nobody else may have. */
+    if (now->file->placement[i].merge && !r->going && c->restored[r->node] == 0)
+        sim_fail(c->sim, "map", "map %u drops the master %s", map->number, end->name);
+    /* V5. A stale read shows it only if somebody reads there at that moment. */
+    if (r->state == REPLICA_OUT && has_lease)
+        sim_fail(c->sim, "lease", "map %u drops %s, which has a lease", map->number, end->name);
+    /* A replica that becomes a standby is fenced. It has no lease, or has stored the pause. */
+    if (r->member && map->closed_at[r->node] != map->number)
+        sim_fail(c->sim, "T1", "map %u makes %s a standby without fencing it", map->number,
+                 end->name);
+    if (r->member && has_lease &&
+        (!before->placement[i].majority.paused || c->durable[r->node] < before->number))
+        sim_fail(c->sim, "lease", "map %u makes %s a standby, which may still serve", map->number,
+                 end->name);
 }
 
-/* What it has committed nobody else may have. */
-static void check_masters_stay(struct chosen *c, const struct map *before, const struct step *now)
+static void check_replicas(struct chosen *c, const struct map *before, const struct step *now)
 {
     for (int i = 0; i < before->placements; i++)
-        for (int k = 0; now->file->placement[i].merge && k < before->placement[i].replicas; k++) {
-            const struct map_replica *r = &now->map->placement[i].replica[k];
-            if (before->placement[i].replica[k].state == REPLICA_FULL && !r->going &&
-                c->restored[r->node] == 0 && r->state != REPLICA_FULL)
-                sim_fail(c->sim, "map", "map %u drops the master %s", now->map->number,
-                         net_end_of(c->net, r->node)->name);
-        }
-}
-
-/* V5. A stale read shows it only if somebody reads there at that moment. */
-static void check_leases_over(struct chosen *c, const struct map *before, const struct map *map)
-{
-    for (int i = 0; i < map->placements; i++)
-        for (int k = 0; k < map->placement[i].replicas; k++) {
-            const struct map_replica *r = &map->placement[i].replica[k];
-            const struct net_end *end = net_end_of(c->net, r->node);
-            if (before->placement[i].replica[k].state == REPLICA_FULL && r->state == REPLICA_OUT &&
-                machine_status(end->arg, "has_lease") == 1)
-                sim_fail(c->sim, "lease", "map %u drops %s, which has a lease", map->number,
-                         end->name);
-        }
-}
-
-/* A replica that becomes a standby is fenced. It has no lease, or has stored the pause. */
-static void check_writes_end(struct chosen *c, const struct map *before, const struct map *map)
-{
-    for (int i = 0; i < map->placements; i++)
-        for (int k = 0; k < map->placement[i].replicas; k++) {
-            const struct map_replica *r = &map->placement[i].replica[k];
-            const struct net_end *end = net_end_of(c->net, r->node);
-            if (!r->member || r->state == REPLICA_FULL ||
-                before->placement[i].replica[k].state != REPLICA_FULL)
-                continue;
-            if (map->closed_at[r->node] != map->number)
-                sim_fail(c->sim, "T1", "map %u makes %s a standby without fencing it", map->number,
-                         end->name);
-            if (!before->placement[i].majority.paused || c->durable[r->node] < before->number)
-                if (machine_status(end->arg, "has_lease") == 1)
-                    sim_fail(c->sim, "lease", "map %u makes %s a standby, which may still serve",
-                             map->number, end->name);
+        for (int k = 0; k < before->placement[i].replicas; k++) {
+            const bool was_full = before->placement[i].replica[k].state == REPLICA_FULL;
+            const bool is_full = now->map->placement[i].replica[k].state == REPLICA_FULL;
+            c->stats.dropped += was_full && !is_full;
+            c->stats.returned += !was_full && is_full;
+            check_leaving(c, before, now->map, i, k);
+            if (was_full && !is_full)
+                check_demoted(c, before, now, i, k);
         }
 }
 
@@ -262,7 +227,7 @@ static void say(struct chosen *c, const struct step *before, const struct step *
         char text[SIM_LINE_BYTES - 64] = "";
         size_t at = 0;
         bool same = now->file == before->file &&
-                    memcmp(p, &before->map->placement[i], sizeof *p) == 0 && is_whole(p);
+                    memcmp(p, &before->map->placement[i], sizeof *p) == 0 && !map_awaits(p);
         for (int k = 0; k < p->replicas && at < sizeof text - 32; k++)
             at += (size_t)snprintf(text + at, sizeof text - at, " %s %s%s%s",
                                    net_end_of(c->net, p->replica[k].node)->name,
@@ -293,15 +258,14 @@ static void follow(struct chosen *c, struct map *map)
         sim_fail(c->sim, "map", "the file of map %u cannot be used: %s", map->number, why);
         return;
     }
-    count(c, before->map, map);
+    c->stats.maps++;
+    c->stats.listed += map->listed;
+    c->stats.sets += map->set.at == map->number;
     say(c, before, now);
     check_kept(c, before, now);
     if (map->described != before->map->described)
         return;
-    check_leaving(c, before->map, map);
-    check_masters_stay(c, before->map, now);
-    check_leases_over(c, before->map, map);
-    check_writes_end(c, before->map, map);
+    check_replicas(c, before->map, now);
     count_majority(c, before->map, map);
 }
 
@@ -369,7 +333,7 @@ static void check_ceiling(struct chosen *c, const struct machine *m, const struc
 /* A request from before a restart can still arrive, so the newest map ever named counts. */
 static void check_said(struct chosen *c, const struct cluster_node *node, uint32_t number)
 {
-    const struct map *map = number < c->steps ? c->step[number].map : NULL;
+    const struct map *map = chosen_map(c, number);
     if (number > c->said[node->id])
         c->said[node->id] = number;
     for (int i = 0; map != NULL && c->durable[node->id] < number && i < map->placements; i++) {
@@ -410,7 +374,7 @@ void chosen_sent(struct chosen *c, const struct machine *m, const struct msg *ms
 
 void chosen_ordered(struct chosen *c, uint32_t number, const struct blob *text)
 {
-    const struct map *map = number < c->steps ? c->step[number].map : NULL;
+    const struct map *map = chosen_map(c, number);
     if (map == NULL || !bytes_equal(blob_bytes(map->text), blob_bytes(text)))
         sim_fail(c->sim, "order", "map %u has another cluster file than the one that was ordered",
                  number);
