@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "lib/base/bytes.h"
 
@@ -117,37 +118,25 @@ void disks_handle_close(struct disk_handle *h)
 /* ---- faults ---- */
 
 enum operation {
-    OPERATION_READ,
-    OPERATION_WRITE,
-    OPERATION_COMMIT,
-    OPERATION_TRUNCATE,
-    OPERATION_SYNC
+    OPERATION_READ = 1,
+    OPERATION_WRITE = 2,
+    OPERATION_COMMIT = 4,
+    OPERATION_TRUNCATE = 8,
+    OPERATION_SYNC = 16
 };
 
 /* Whether the armed fault strikes this operation. */
 static bool strikes(struct disk_machine *m, enum operation operation)
 {
-    bool concerned = false;
-    if (!m->state.armed)
-        return false;
-    switch (m->fault) {
-    case DISKS_FAULT_POWER:
-        concerned = operation != OPERATION_READ;
-        break;
-    case DISKS_FAULT_POWER_IN_A_COMMIT:
-        concerned = operation == OPERATION_COMMIT;
-        break;
-    case DISKS_FAULT_WRITE_ERROR:
-        concerned = operation == OPERATION_WRITE || operation == OPERATION_COMMIT;
-        break;
-    case DISKS_FAULT_SYNC_ERROR:
-        concerned = operation == OPERATION_SYNC;
-        break;
-    case DISKS_FAULT_READ_ERROR:
-        concerned = operation == OPERATION_READ;
-        break;
-    }
-    if (!concerned || --m->countdown > 0)
+    static const unsigned concerns[] = {
+        [DISKS_FAULT_POWER] =
+            OPERATION_WRITE | OPERATION_COMMIT | OPERATION_TRUNCATE | OPERATION_SYNC,
+        [DISKS_FAULT_POWER_IN_A_COMMIT] = OPERATION_COMMIT,
+        [DISKS_FAULT_WRITE_ERROR] = OPERATION_WRITE | OPERATION_COMMIT,
+        [DISKS_FAULT_SYNC_ERROR] = OPERATION_SYNC,
+        [DISKS_FAULT_READ_ERROR] = OPERATION_READ,
+    };
+    if (!m->state.armed || (concerns[m->fault] & operation) == 0 || --m->countdown > 0)
         return false;
     m->state.armed = false;
     m->state.fired = m->state.unmended = true;
@@ -230,7 +219,7 @@ static void node_write(struct disk_node *n, const uint8_t *data, size_t len, uin
     need_pages(n, at + len);
     while (len > 0) {
         size_t inside = (size_t)(at % DISK_PAGE);
-        size_t part = DISK_PAGE - inside < len ? DISK_PAGE - inside : len;
+        size_t part = MIN(DISK_PAGE - inside, len);
         page_write(&n->page[at / DISK_PAGE], data, part, inside, durable);
         data += part;
         at += part;
@@ -257,7 +246,7 @@ int disks_read(struct disk_handle *h, void *data, size_t len, uint64_t at, size_
     *got = len;
     while (len > 0) {
         size_t inside = (size_t)(at % DISK_PAGE);
-        size_t part = DISK_PAGE - inside < len ? DISK_PAGE - inside : len;
+        size_t part = MIN(DISK_PAGE - inside, len);
         const uint8_t *page = n->page[at / DISK_PAGE].now;
         if (page == NULL)
             memset(out, 0, part);
@@ -282,8 +271,7 @@ static void write_in_part(struct disk_node *n, const uint8_t *data, size_t len, 
         whole = 1 + prng_below(&d->prng, 3);
     }
     for (uint64_t sector = 0; len > 0; sector++) {
-        size_t part = DISK_SECTOR - (size_t)(at % DISK_SECTOR);
-        part = part < len ? part : len;
+        size_t part = MIN(DISK_SECTOR - at % DISK_SECTOR, len);
         if (mode == 1 ? sector < whole : mode == 2 && one_in(d, 2))
             node_write(n, data, part, at, durable && one_in(d, 2));
         data += part;
@@ -325,13 +313,8 @@ int disks_truncate(struct disk_handle *h, uint64_t size)
     /* What is cut off reads as zeros when the file grows again. */
     if (size < n->size) {
         static const uint8_t zero[DISK_PAGE];
-        uint64_t at = size, old = n->size;
-        while (at < old) {
-            size_t part = DISK_PAGE - (size_t)(at % DISK_PAGE);
-            part = part < old - at ? part : (size_t)(old - at);
-            node_write(n, zero, part, at, false);
-            at += part;
-        }
+        for (uint64_t at = size; at < n->size; at += DISK_PAGE)
+            node_write(n, zero, MIN(DISK_PAGE, n->size - at), at, false);
         n->truncated_at = n->truncated && n->truncated_at < size ? n->truncated_at : size;
         n->truncated = true;
     }
@@ -453,8 +436,7 @@ static void node_lose_power(struct disks *d, struct disk_node *n)
         page_lose(d, &n->page[i], file_mode == 3 ? prng_below(&d->prng, 3) : file_mode);
     }
     if (n->size != n->synced_size) {
-        uint64_t low = n->size < n->synced_size ? n->size : n->synced_size;
-        uint64_t high = n->size < n->synced_size ? n->synced_size : n->size;
+        uint64_t low = MIN(n->size, n->synced_size), high = MAX(n->size, n->synced_size);
         uint64_t how = prng_below(&d->prng, 3);
         n->size = how == 0   ? n->synced_size
                   : how == 1 ? n->size
@@ -565,40 +547,39 @@ bool disks_flip(struct disks *d, const char *machine, char *what)
 /* ---- copies ---- */
 
 struct disks_copy {
-    uint32_t n;
-    struct disk_node *node;
+    struct disk_machine machine; /* It has the files, in reverse order. */
 };
 
-static void node_copy(struct disk_node *to, const struct disk_node *from)
+static uint8_t *page_copy(const uint8_t *data)
 {
+    return data == NULL ? NULL : memcpy(xmalloc(DISK_PAGE), data, DISK_PAGE);
+}
+
+/* The copy becomes the first file of `m`. */
+static void node_copy(struct disk_machine *m, const struct disk_node *from)
+{
+    struct disk_node *to = xmalloc(sizeof *to);
     *to = *from;
-    to->next = NULL;
+    to->machine = m;
+    to->next = m->nodes;
+    m->nodes = to;
     to->handles = 0;
     to->locked_by = NULL;
     to->path = xstrdup(from->path);
     to->page = from->pages == 0 ? NULL : xcalloc(from->pages, sizeof *to->page);
     for (uint32_t i = 0; i < from->pages; i++) {
         to->page[i] = from->page[i];
-        for (int k = 0; k < 2; k++) {
-            const uint8_t *old = k == 0 ? from->page[i].now : from->page[i].synced;
-            uint8_t *copy = old == NULL ? NULL : memcpy(xmalloc(DISK_PAGE), old, DISK_PAGE);
-            if (k == 0)
-                to->page[i].now = copy;
-            else
-                to->page[i].synced = copy;
-        }
+        to->page[i].now = page_copy(from->page[i].now);
+        to->page[i].synced = page_copy(from->page[i].synced);
     }
 }
 
 struct disks_copy *disks_save(struct disks *d, const char *machine)
 {
     struct disks_copy *copy = xcalloc(1, sizeof *copy);
-    for (const struct disk_node *n = machine_of(d, machine)->nodes; n != NULL; n = n->next) {
-        if (n->removed && !n->entry_synced)
-            continue;
-        copy->node = xrealloc(copy->node, (copy->n + 1) * sizeof *copy->node);
-        node_copy(&copy->node[copy->n++], n);
-    }
+    for (const struct disk_node *n = machine_of(d, machine)->nodes; n != NULL; n = n->next)
+        if (!n->removed || n->entry_synced)
+            node_copy(&copy->machine, n);
     return copy;
 }
 
@@ -627,28 +608,15 @@ void disks_load(struct disks *d, const char *machine, const struct disks_copy *c
             node_forget(n);
     }
     /* In their old order, which the seed's choices go by. */
-    for (uint32_t i = copy->n; i-- > 0;) {
-        if (but != NULL && strcmp(copy->node[i].path, but) == 0)
-            continue;
-        n = xcalloc(1, sizeof *n);
-        node_copy(n, &copy->node[i]);
-        n->machine = m;
-        n->next = m->nodes;
-        m->nodes = n;
-    }
+    for (n = copy->machine.nodes; n != NULL; n = n->next)
+        if (but == NULL || strcmp(n->path, but) != 0)
+            node_copy(m, n);
 }
 
 void disks_copy_free(struct disks_copy *copy)
 {
-    if (copy == NULL)
-        return;
-    for (uint32_t i = 0; i < copy->n; i++) {
-        for (uint32_t k = 0; k < copy->node[i].pages; k++)
-            page_free(&copy->node[i].page[k]);
-        free(copy->node[i].page);
-        free(copy->node[i].path);
-    }
-    free(copy->node);
+    while (copy != NULL && copy->machine.nodes != NULL)
+        node_free(copy->machine.nodes);
     free(copy);
 }
 

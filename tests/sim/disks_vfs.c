@@ -201,15 +201,10 @@ static int vfs_open(sqlite3_vfs *vfs, const char *name, sqlite3_file *file, int 
         name = path;
     }
     struct disk_node *n = disks_find(d, name);
-    if (n != NULL ? n->machine->state.dead : (flags & SQLITE_OPEN_CREATE) == 0)
+    if (disks_state(d, name)->dead || (n == NULL && (flags & SQLITE_OPEN_CREATE) == 0))
         return SQLITE_CANTOPEN;
-    if (n == NULL) {
+    if (n == NULL)
         n = disks_make(d, name);
-        if (n->machine->state.dead) {
-            disks_remove(n);
-            return SQLITE_CANTOPEN;
-        }
-    }
     f->base.pMethods = &methods;
     f->delete_on_close = (flags & SQLITE_OPEN_DELETEONCLOSE) != 0;
     f->new_entry =
