@@ -54,11 +54,11 @@ struct worker {
     int step;               /* of the look at the lists */
     struct look look;       /* of WORK_INTERACTIVE; t NULL: none is under way */
     bool looked[MICROS_MAX];
-    int final;     /* of workload_read_all: which read comes next */
-    int replica;   /* of that: at which replica, from 1 on */
-    bool ok;       /* the last operation was */
-    uint32_t weak; /* number of its read below strong; HISTORY_NEVER: none */
-    hlc_ts at;     /* of WORK_SNAPSHOT_ACCOUNTS */
+    int final;                      /* of workload_read_all: which read comes next */
+    int replica;                    /* of that: at which replica, from 1 on */
+    bool ok;                        /* the last operation was */
+    uint32_t weak;                  /* number of its read below strong; HISTORY_NEVER: none */
+    struct client_reading snapshot; /* as invoke_snapshot() has set it */
     int64_t balance[WORKLOAD_KEYS_MAX];
     hlc_ts token;     /* of its session, which outlives the process */
     hlc_ts written;   /* the token as it was last written down, for other sessions; 0: never */
@@ -100,6 +100,8 @@ static const enum history_kind history_of[WORKS] = {
     [WORK_COUNTER_READ] = WORKLOAD_COUNTER,
 };
 
+static const struct client_reading strongly = {.level = READ_STRONG};
+
 static void think(struct worker *w);
 
 /* ---- keys and values ---- */
@@ -109,30 +111,28 @@ struct key {
     size_t len;
 };
 
-static struct key key_of(const struct workload *all, const char *kind, int64_t number)
+static struct key key_of(enum history_kind kind, int64_t number)
 {
+    static const char *const names[] = {[WORKLOAD_LIST] = "list/",
+                                        [WORKLOAD_REGISTER] = "register/",
+                                        [WORKLOAD_BANK] = "account/",
+                                        [WORKLOAD_SET] = "set/",
+                                        [WORKLOAD_COUNTER] = "counter/"};
+    const struct workload_config *c = &rig.config.workload;
+    const bool set = kind == WORKLOAD_SET; /* The set is one range of one placement. */
     struct key key;
-    int prefix = (int)(number % all->config.prefixes);
-    key.len = (size_t)snprintf(key.text, sizeof key.text, "%s%s%03lld", all->config.prefix[prefix],
-                               kind, (long long)number);
-    return key;
-}
-
-/* The set is one range of one placement. */
-static struct key set_key(const struct workload *all, int64_t number)
-{
-    struct key key;
-    key.len = (size_t)snprintf(key.text, sizeof key.text, "%sset/%08lld", all->config.prefix[0],
+    key.len = (size_t)snprintf(key.text, sizeof key.text, "%s%s%0*lld",
+                               c->prefix[set ? 0 : number % c->prefixes], names[kind], set ? 8 : 3,
                                (long long)number);
     return key;
 }
 
-/* All lists of a placement are in [from, end). */
-static void list_range(const struct workload *all, int prefix, struct key *from, struct key *end)
+/* All lists in the placement of this one are in [from, end). */
+static void list_range(int64_t list, struct key *from, struct key *end)
 {
-    from->len =
-        (size_t)snprintf(from->text, sizeof from->text, "%slist/", all->config.prefix[prefix]);
-    end->len = (size_t)snprintf(end->text, sizeof end->text, "%slist0", all->config.prefix[prefix]);
+    const char *prefix = rig.config.workload.prefix[list % rig.config.workload.prefixes];
+    from->len = (size_t)snprintf(from->text, sizeof from->text, "%slist/", prefix);
+    end->len = (size_t)snprintf(end->text, sizeof end->text, "%slist0", prefix);
 }
 
 static int64_t now_ns(void)
@@ -223,7 +223,7 @@ static void note_accounts(struct worker *w)
     int64_t balance[WORKLOAD_KEYS_MAX];
     int accounts = w->all->config.accounts;
     for (int i = 0; i < accounts; i++) {
-        struct key key = key_of(w->all, "account/", i);
+        struct key key = key_of(WORKLOAD_BANK, i);
         balance[i] = HISTORY_NIL;
         for (size_t e = 0; e < assent_txn_entries(w->txn); e++) {
             assent_entry entry;
@@ -253,7 +253,7 @@ static void note_set(struct worker *w)
 static void note_lists(struct worker *w)
 {
     for (int i = 0; i < w->n; i++) {
-        struct key key = key_of(w->all, "list/", w->micro[i].key);
+        struct key key = key_of(WORKLOAD_LIST, w->micro[i].key);
         bool seen = !w->ranges; /* who is not in a range is not there at all */
         if (w->micro[i].kind != MICRO_READ || w->list[i] != NULL)
             continue;
@@ -362,7 +362,7 @@ static void put_number(assent_txn *t, const struct key *key, int64_t value)
 static void build_append(struct worker *w, int i)
 {
     const struct micro *m = &w->micro[i];
-    struct key key = key_of(w->all, "list/", m->key);
+    struct key key = key_of(WORKLOAD_LIST, m->key);
     char text[LIST_TEXT_MAX];
     if (m->kind == MICRO_READ) {
         if (w->list[i] == NULL)
@@ -399,12 +399,12 @@ static bool build_reads(struct worker *w)
     uint32_t taken = 0;
     bool good = true;
     for (int i = 0; i < w->n; i++) {
-        struct key key = key_of(w->all, "list/", w->micro[i].key), end;
+        struct key key = key_of(WORKLOAD_LIST, w->micro[i].key), end;
         int prefix = (int)(w->micro[i].key % w->all->config.prefixes);
         if (!w->ranges) {
             assent_read(w->txn, key.text, key.len);
         } else if ((taken & 1u << prefix) == 0) {
-            list_range(w->all, prefix, &key, &end);
+            list_range(prefix, &key, &end);
             good &= build_range(w, &key, &end);
         }
         taken |= 1u << prefix;
@@ -416,17 +416,17 @@ static bool build(struct worker *w)
 {
     const struct micro *m = &w->micro[0];
     const assent_bounds not_negative = {.has_lower = true, .lower = 0};
-    struct key key, end;
+    const enum history_kind kind = history_of[w->work];
+    struct key key = key_of(kind, kind == WORKLOAD_SET ? m->value : m->key), end;
     switch (w->work) {
     case WORK_TRANSFER:
-        key = key_of(w->all, "account/", m->key);
         assent_add(w->txn, key.text, key.len, -m->value, &not_negative);
-        key = key_of(w->all, "account/", m->other);
+        key = key_of(kind, m->other);
         assent_add(w->txn, key.text, key.len, m->value, NULL);
         break;
     case WORK_READ_ACCOUNTS:
         for (int i = 0; i < w->all->config.accounts; i++) {
-            key = key_of(w->all, "account/", i);
+            key = key_of(kind, i);
             assent_read(w->txn, key.text, key.len);
         }
         break;
@@ -437,32 +437,23 @@ static bool build(struct worker *w)
     case WORK_READ_LISTS:
         return build_reads(w);
     case WORK_REGISTER_WRITE:
-        key = key_of(w->all, "register/", m->key);
         put_number(w->txn, &key, m->value);
         break;
     case WORK_REGISTER_CAS:
-        key = key_of(w->all, "register/", m->key);
         build_cas(w, &key);
         break;
     case WORK_REGISTER_READ:
-        key = key_of(w->all, "register/", m->key);
+    case WORK_COUNTER_READ:
         assent_read(w->txn, key.text, key.len);
         break;
     case WORK_SET_ADD:
-        key = set_key(w->all, m->value);
         put_number(w->txn, &key, 1);
         break;
     case WORK_SET_READ:
-        key = set_key(w->all, 0);
-        end = set_key(w->all, 99999999);
+        end = key_of(kind, 99999999);
         return build_range(w, &key, &end);
     case WORK_COUNTER_ADD:
-        key = key_of(w->all, "counter/", m->key);
         assent_add(w->txn, key.text, key.len, m->value, NULL);
-        break;
-    case WORK_COUNTER_READ:
-        key = key_of(w->all, "counter/", m->key);
-        assent_read(w->txn, key.text, key.len);
         break;
     case WORK_READ_LIST_STRONGLY:
     case WORK_READ_AT_LEVEL:
@@ -509,10 +500,12 @@ static void invoke(struct worker *w)
 
 /* ---- reading one key of one placement, strongly ---- */
 
-static struct blob *read_ops(const struct key *key)
+static void read_key(struct worker *w, int64_t number, const struct client_reading *how,
+                     void (*done)(struct call *call))
 {
-    struct op op = {.kind = OP_READ_KEY, .key = bytes_of(key->text, key->len)};
-    return ops_encode(&op, 1);
+    const struct key key = key_of(history_of[w->work], number);
+    const struct op op = {.kind = OP_READ_KEY, .key = bytes_of(key.text, key.len)};
+    client_read(&w->client, ops_encode(&op, 1), how, timeout_us(w), done, w);
 }
 
 /* The text of the value, or NULL. */
@@ -526,13 +519,6 @@ static char *value_of(struct blob *blob)
         text = strndup((const char *)results.result[0].value.data, results.result[0].value.len);
     results_free(&results);
     return text;
-}
-
-static void read_list(struct worker *w, int i, void (*done)(struct call *call))
-{
-    struct key key = key_of(w->all, "list/", w->micro[i].key);
-    client_read(&w->client, read_ops(&key), &(struct client_reading){.level = READ_STRONG},
-                w->all->config.timeout_us, done, w);
 }
 
 static void on_strong_read(struct call *call)
@@ -553,6 +539,23 @@ static void on_strong_read(struct call *call)
 }
 
 /* ---- reading at other levels ---- */
+
+static void invoke_weak(struct worker *w, const struct weak_how *how)
+{
+    w->weak =
+        history_weak_invoke(history(w), (uint32_t)w->index, (uint32_t)w->client.end.datacenter, how,
+                            now_ns(), w->micro, (uint32_t)w->n);
+}
+
+static void invoke_snapshot(struct worker *w, hlc_ts at)
+{
+    const struct weak_how how = {.level = READ_SNAPSHOT,
+                                 .session = HISTORY_NO_SESSION,
+                                 .asked = at,
+                                 .bound_ns = HISTORY_AGE_UNKNOWN};
+    w->snapshot = (struct client_reading){.level = READ_SNAPSHOT, .at = at};
+    invoke_weak(w, &how);
+}
 
 static void on_level_read(struct call *call)
 {
@@ -605,7 +608,6 @@ static void read_at_level(struct worker *w)
                            .bound_ns = HISTORY_AGE_UNKNOWN,
                            .after_all = w->all->reading_all};
     struct client_reading reading = {0};
-    struct key key = key_of(w->all, "list/", w->micro[0].key);
     static const enum read_level levels[] = {READ_SESSION, READ_SNAPSHOT, READ_BOUNDED,
                                              READ_EVENTUAL};
     if (w->all->reading_all)
@@ -621,9 +623,8 @@ static void read_at_level(struct worker *w)
         reading.stale_ms = (uint32_t)sim_below(&rig.sim, sim_one_in(&rig.sim, 2) ? 5 : 500);
         how.bound_ns = (int64_t)reading.stale_ms * 1000000;
     }
-    w->weak = history_weak_invoke(history(w), (uint32_t)w->index,
-                                  (uint32_t)w->client.end.datacenter, &how, now_ns(), w->micro, 1);
-    client_read(&w->client, read_ops(&key), &reading, timeout_us(w), on_level_read, w);
+    invoke_weak(w, &how);
+    read_key(w, w->micro[0].key, &reading, on_level_read);
 }
 
 /* ---- watching ---- */
@@ -661,7 +662,7 @@ static void note_changes(struct worker *w, struct blob *blob)
         struct watch_seen seen = {
             .kind = WATCH_SEEN_LIST, .watcher = (uint32_t)w->index, .ts = r->version.ts};
         for (seen.key = 0; seen.key < w->all->config.lists; seen.key++) {
-            struct key key = key_of(w->all, "list/", seen.key);
+            struct key key = key_of(WORKLOAD_LIST, seen.key);
             if (bytes_equal(r->key, bytes_of(key.text, key.len)))
                 break;
         }
@@ -715,9 +716,9 @@ static void watch(struct worker *w)
         }
     }
     if (w->watched >= 0) {
-        key = key_of(all, "list/", w->watched);
+        key = key_of(WORKLOAD_LIST, w->watched);
     } else {
-        list_range(all, (int)(-1 - w->watched), &key, &end);
+        list_range(-1 - w->watched, &key, &end);
         op.kind = OP_READ_RANGE;
         op.end = bytes_of(end.text, end.len);
     }
@@ -732,8 +733,7 @@ static void watch(struct worker *w)
                 on_watched, w);
 }
 
-static void snapshot_account(struct worker *w);
-
+/* The accounts are read one after the other, all at the same timestamp. */
 static void on_account(struct call *call)
 {
     struct worker *w = call->arg;
@@ -747,32 +747,19 @@ static void on_account(struct call *call)
     numbers_of(text, strlen(text), &w->balance[w->step]);
     free(text);
     if (++w->step < w->all->config.accounts) {
-        snapshot_account(w);
+        read_key(w, w->step, &w->snapshot, on_account);
         return;
     }
     history_weak_found(history(w), w->weak, 0, w->balance, accounts);
-    history_weak_ok(history(w), w->weak, now_ns(), w->at, HISTORY_AGE_UNKNOWN);
+    history_weak_ok(history(w), w->weak, now_ns(), w->snapshot.at, HISTORY_AGE_UNKNOWN);
     w->ok = true;
     finish(w);
 }
 
-/* One after the other, all at the same timestamp. */
-static void snapshot_account(struct worker *w)
-{
-    struct key key = key_of(w->all, "account/", w->step);
-    struct client_reading how = {.level = READ_SNAPSHOT, .at = w->at};
-    client_read(&w->client, read_ops(&key), &how, timeout_us(w), on_account, w);
-}
-
 static void snapshot_accounts(struct worker *w)
 {
-    const struct weak_how how = {.level = READ_SNAPSHOT,
-                                 .session = HISTORY_NO_SESSION,
-                                 .asked = w->at = some_snapshot(w),
-                                 .bound_ns = HISTORY_AGE_UNKNOWN};
-    w->weak = history_weak_invoke(history(w), (uint32_t)w->index,
-                                  (uint32_t)w->client.end.datacenter, &how, now_ns(), w->micro, 1);
-    snapshot_account(w);
+    invoke_snapshot(w, some_snapshot(w));
+    read_key(w, 0, &w->snapshot, on_account);
 }
 
 /* Before an append: what the lists hold now. The commit checks that it is still so. */
@@ -792,7 +779,7 @@ static void on_looked(struct call *call)
         w->step++;
     while (w->step < w->n && w->micro[w->step].kind != MICRO_READ);
     if (w->step < w->n) {
-        read_list(w, w->step, on_looked);
+        read_key(w, w->micro[w->step].key, &strongly, on_looked);
         return;
     }
     invoke(w);
@@ -806,20 +793,13 @@ static void on_looked(struct call *call)
  */
 static void note_snapshot(struct worker *w)
 {
-    hlc_ts at = assent_txn_snapshot(w->txn);
-    const struct weak_how how = {.level = READ_SNAPSHOT,
-                                 .session = HISTORY_NO_SESSION,
-                                 .asked = at,
-                                 .bound_ns = HISTORY_AGE_UNKNOWN};
-    w->weak =
-        history_weak_invoke(history(w), (uint32_t)w->index, (uint32_t)w->client.end.datacenter,
-                            &how, now_ns(), w->micro, (uint32_t)w->n);
+    invoke_snapshot(w, assent_txn_snapshot(w->txn));
     for (int i = 0; i < w->n; i++) {
         const char *text = w->list[i] == NULL ? "" : w->list[i];
         history_weak_found(history(w), w->weak, (uint32_t)i, numbers,
                            numbers_of(text, strlen(text), numbers));
     }
-    history_weak_ok(history(w), w->weak, now_ns(), at, HISTORY_AGE_UNKNOWN);
+    history_weak_ok(history(w), w->weak, now_ns(), w->snapshot.at, HISTORY_AGE_UNKNOWN);
 }
 
 static void interactive_end(struct worker *w)
@@ -876,7 +856,7 @@ static const assent_entry *entry_of_key(const assent_list *list, const struct ke
 static bool note_looks(struct worker *w, const assent_list *list, bool range)
 {
     for (int i = 0; i < w->n; i++) {
-        struct key key = key_of(w->all, "list/", w->micro[i].key);
+        struct key key = key_of(WORKLOAD_LIST, w->micro[i].key);
         bool same = w->micro[i].key % w->all->config.prefixes ==
                     w->micro[w->step].key % w->all->config.prefixes;
         if (w->micro[i].kind != MICRO_READ || (range ? !same : i != w->step))
@@ -945,10 +925,10 @@ static void look_ask_for(struct worker *w)
 
 static void look_at_list(struct worker *w)
 {
-    struct key key = key_of(w->all, "list/", w->micro[w->step].key), end;
+    struct key key = key_of(WORKLOAD_LIST, w->micro[w->step].key), end;
     struct op op = {.kind = OP_READ_KEY, .key = bytes_of(key.text, key.len)};
     if (sim_one_in(&rig.sim, 3)) {
-        list_range(w->all, (int)(w->micro[w->step].key % w->all->config.prefixes), &key, &end);
+        list_range(w->micro[w->step].key, &key, &end);
         op = (struct op){.kind = OP_READ_RANGE,
                          .key = bytes_of(key.text, key.len),
                          .end = bytes_of(end.text, end.len),
@@ -1076,7 +1056,7 @@ static void begin(struct worker *w)
     w->step = 0;
     w->ranges = w->work == WORK_READ_LISTS && sim_one_in(&rig.sim, 3);
     if (w->work == WORK_APPEND) {
-        read_list(w, 0, on_looked);
+        read_key(w, w->micro[0].key, &strongly, on_looked);
     } else if (w->work == WORK_READ_AT_LEVEL) {
         read_at_level(w);
     } else if (w->work == WORK_INTERACTIVE) {
@@ -1088,7 +1068,7 @@ static void begin(struct worker *w)
         snapshot_accounts(w);
     } else if (w->work == WORK_READ_LIST_STRONGLY) {
         invoke(w);
-        read_list(w, 0, on_strong_read);
+        read_key(w, w->micro[0].key, &strongly, on_strong_read);
     } else {
         invoke(w);
         attempt(w);
@@ -1101,7 +1081,7 @@ static void fund(struct worker *w)
     w->work = WORK_TRANSFER;
     w->txn = txn_new(NULL, client_view(&w->client));
     for (int i = 0; i < w->all->config.accounts; i++) {
-        struct key key = key_of(w->all, "account/", i);
+        struct key key = key_of(WORKLOAD_BANK, i);
         assent_check_absent(w->txn, key.text, key.len);
         put_number(w->txn, &key, WORKLOAD_MONEY);
     }
@@ -1341,9 +1321,9 @@ static void resolve(struct history *h)
             continue;
         struct outcome outcome = oracle_outcome(rig.oracle, &op->txid);
         if (outcome.kind == OUTCOME_COMMITTED)
-            history_committed(h, i, (int64_t)rig.sim.now_us * 1000, outcome.commit_ts);
+            history_committed(h, i, now_ns(), outcome.commit_ts);
         else if (outcome.kind == OUTCOME_ABORTED)
-            history_aborted(h, i, (int64_t)rig.sim.now_us * 1000);
+            history_aborted(h, i, now_ns());
     }
 }
 
@@ -1351,7 +1331,7 @@ void workload_check(struct workload *all)
 {
     struct finding *f = xcalloc(1, sizeof *f);
     for (enum history_kind i = WORKLOAD_LIST; i <= WORKLOAD_COUNTER; i++) {
-        history_end(all->history[i], (int64_t)rig.sim.now_us * 1000);
+        history_end(all->history[i], now_ns());
         resolve(all->history[i]);
     }
     int64_t initial[WORKLOAD_KEYS_MAX];
