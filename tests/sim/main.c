@@ -259,8 +259,8 @@ static int run_jobs(const struct options *o, size_t size,
 static void worlds_share(const struct options *o, int job, void *own)
 {
     struct worlds_result *r = own;
-    worlds_run(1, o->jobs, job, NULL, &r[0]);
-    worlds_run(3, o->jobs, job, NULL, &r[1]);
+    worlds_run(1, o->jobs, job, &r[0]);
+    worlds_run(3, o->jobs, job, &r[1]);
 }
 
 static void worlds_merge(void *all, const void *own)

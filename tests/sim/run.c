@@ -337,8 +337,6 @@ static void run_all(unsigned recent, struct run_result *result)
     result->counts.backups = backups;
     workload_stats(run.workload, &result->counts.workload);
     result->counts.orders = orders_stats();
-    for (int i = 0; i < rig.machines; i++)
-        result->counts.starts += rig.machine[i].starts;
     end(recent);
 }
 

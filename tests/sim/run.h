@@ -22,7 +22,6 @@ struct run_counts {
     struct orders_stats orders;
     struct backups_stats backups;
     struct database_stats databases;
-    uint64_t starts;
 };
 
 struct run_result {

@@ -28,24 +28,12 @@ static void name_txid(void *arg, const struct txid *txid, char out[SAY_NAME_BYTE
     snprintf(out, SAY_NAME_BYTES, "%s", sim_txid(txid).text);
 }
 
-static void tell_message(struct net *n, const char *from, const char *to, const struct msg *m)
-{
-    const struct say_names names = {name_node, name_txid, n, true};
-    say(&n->sim->instead, "%s > %s ", from, to);
-    say_msg(&n->sim->instead, &names, m);
-}
-
-static void tell_record(struct net_end *at, const struct record *r)
-{
-    const struct say_names names = {name_node, name_txid, at->net, true};
-    say(&at->net->sim->instead, "%s * ", at->name);
-    say_record(&at->net->sim->instead, &names, r);
-}
-
 void trace_message(struct net *n, const char *from, const char *to, const struct msg *m)
 {
-    if (n->sim->out != NULL)
-        tell_message(n, from, to, m);
+    if (n->sim->out != NULL) {
+        say(&n->sim->instead, "%s > %s ", from, to);
+        say_msg(&n->sim->instead, &(struct say_names){name_node, name_txid, n, true}, m);
+    }
     if (msg_has_head(m->type))
         sim_say(n->sim, "%s > %s %s %s", from, to, msg_name(m->type), sim_txid(&m->head.txid).text);
     else
@@ -54,7 +42,10 @@ void trace_message(struct net *n, const char *from, const char *to, const struct
 
 void trace_record(struct net_end *at, const struct record *r)
 {
-    if (at->net->sim->out != NULL)
-        tell_record(at, r);
-    sim_say(at->net->sim, "%s * %s %s", at->name, record_name(r->kind), sim_txid(&r->txid).text);
+    struct sim *sim = at->net->sim;
+    if (sim->out != NULL) {
+        say(&sim->instead, "%s * ", at->name);
+        say_record(&sim->instead, &(struct say_names){name_node, name_txid, at->net, true}, r);
+    }
+    sim_say(sim, "%s * %s %s", at->name, record_name(r->kind), sim_txid(&r->txid).text);
 }

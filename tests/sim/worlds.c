@@ -4,7 +4,6 @@
 #include "tests/sim/worlds.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "tests/sim/rig.h"
 
@@ -48,9 +47,9 @@ static void on_restart(void *arg)
     machine_start(arg);
 }
 
-static void world_begin(struct world *w, int coordinators, FILE *out)
+static void world_begin(struct world *w, int coordinators)
 {
-    rig_init(1, out);
+    rig_init(1, NULL);
     rig.config =
         (struct sim_config){.coordinators = coordinators,
                             .participants = 2,
@@ -135,13 +134,13 @@ static void note_points(const struct world *w, struct history_of_points *h)
 
 /* One world: crashes in the order of their points. */
 static void world_run(int coordinators, const struct crash *crash, int crashes,
-                      const struct variant *v, FILE *out, struct history_of_points *points,
+                      const struct variant *v, struct history_of_points *points,
                       struct worlds_result *r)
 {
     struct world *w = xcalloc(1, sizeof *w);
     int next = 0;
     points->n = 0;
-    world_begin(w, coordinators, out);
+    world_begin(w, coordinators);
     world_commit(w);
     uint64_t until_us = rig.sim.now_us + SETTLE_US;
     while (!rig.sim.failed && rig.sim.now_us < until_us) {
@@ -185,34 +184,33 @@ static int places(const struct history_of_points *h, uint64_t from, int machines
     return n;
 }
 
-static void worlds_of(int coordinators, const struct variant *v, int jobs, int job, FILE *out,
+static void worlds_of(int coordinators, const struct variant *v, int jobs, int job,
                       struct worlds_result *r)
 {
     static struct crash first[600], second[600];
     struct history_of_points calm, after;
     struct crash crash[CRASHES_MAX];
     int machines = coordinators + 2;
-    world_run(coordinators, NULL, 0, v, out, &calm, r);
+    world_run(coordinators, NULL, 0, v, &calm, r);
     int firsts = places(&calm, 0, machines, first);
     for (int i = 0; i < firsts; i++) {
         if (i % jobs != job)
             continue;
         crash[0] = first[i];
-        world_run(coordinators, crash, 1, v, out, &after, r);
+        world_run(coordinators, crash, 1, v, &after, r);
         r->singles++;
         int seconds = places(&after, first[i].after, machines, second);
         for (int k = 0; k < seconds; k++) {
             struct history_of_points ignored;
             crash[1] = second[k];
-            world_run(coordinators, crash, 2, v, out, &ignored, r);
+            world_run(coordinators, crash, 2, v, &ignored, r);
             r->pairs++;
         }
     }
 }
 
-void worlds_run(int coordinators, int jobs, int job, FILE *out, struct worlds_result *result)
+void worlds_run(int coordinators, int jobs, int job, struct worlds_result *result)
 {
-    memset(result, 0, sizeof *result);
     for (size_t v = 0; v < VARIANTS; v++)
-        worlds_of(coordinators, &variants[v], jobs, job, out, result);
+        worlds_of(coordinators, &variants[v], jobs, job, result);
 }

@@ -12,8 +12,7 @@ struct worlds_result {
     uint64_t failed;
 };
 
-/* All worlds with so many coordinators; those with number % jobs == job. `out`: a line for every
- * failed one. */
-void worlds_run(int coordinators, int jobs, int job, FILE *out, struct worlds_result *result);
+/* Adds to *result all worlds with so many coordinators; those with number % jobs == job. */
+void worlds_run(int coordinators, int jobs, int job, struct worlds_result *result);
 
 #endif

@@ -332,7 +332,6 @@ static void judge(struct world *w, struct site *s, struct trial_result *r)
         if (t->ailment[other] == AILMENT_LOSES_PACKETS)
             tail_ms = percentile(&s->adapted, 90);
     uint32_t waiting_ms = s->began_us == 0 ? 0 : (uint32_t)((rig.sim.now_us - s->began_us) / 1000);
-    r->healthy++;
     r->calm_ms = MAX(r->calm_ms, calm_ms);
     r->p50_ms = MAX(r->p50_ms, p50_ms);
     r->p99_ms = MAX(r->p99_ms, p99_ms);
@@ -374,7 +373,6 @@ static void begin(struct world *w)
                sizeof FLOOD_PREFIX);
     rig.cluster = sim_config_cluster(&config);
     rig.cluster->slow_replica_ms = t->slow_replica_ms;
-    rig.cluster->client[0].admin |= t->flooded;
     for (int i = 0; t->min_replicas != 0 && i < rig.cluster->placements; i++)
         rig.cluster->placement[i].least = t->min_replicas;
     rig.net.jitter_us = LOCAL_US;

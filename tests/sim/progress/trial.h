@@ -56,7 +56,6 @@ struct trial {
 
 /* The figures are the worst among the healthy datacenters. */
 struct trial_result {
-    int healthy;             /* datacenters in a healthy, fully connected majority */
     uint32_t calm_ms;        /* the median write before the fault */
     uint32_t p50_ms, p99_ms; /* from 10 s after the fault began */
     uint32_t longest_ms;
