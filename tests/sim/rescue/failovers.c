@@ -54,30 +54,27 @@ static struct over {
 
 /* ---- the load ---- */
 
-static void put_bulk(assent_txn *txn, const char *prefix, const char *number)
+static void put(assent_txn *txn, int part, const char *name, const char *number, struct bytes value)
 {
-    static const char value[BULK_BYTES];
     char key[32];
-    int n = snprintf(key, sizeof key, "%sbulk%s", prefix, number);
-    assent_put(txn, key, (size_t)n, value, sizeof value);
+    int n = snprintf(key, sizeof key, "%s%s%s", parts[part].prefix, name, number);
+    assent_put(txn, key, (size_t)n, value.data, value.len);
 }
 
 static void on_write(void *arg)
 {
     (void)arg;
-    assent_txn *txn;
-    char key[32], number[16];
+    static const char bulk[BULK_BYTES];
+    char number[16];
     if (!over.writes || over.pairs == TXNS)
         return;
-    int len = snprintf(number, sizeof number, "%03d", over.pairs++);
-    over.pair[over.pairs - 1] = txn = txn_new(NULL, client_view(&over.client));
+    snprintf(number, sizeof number, "%03d", over.pairs);
+    assent_txn *txn = over.pair[over.pairs++] = txn_new(NULL, client_view(&over.client));
     for (int i = 0; i < PREFIXES; i++) {
-        int n = snprintf(key, sizeof key, "%s%s", parts[i].prefix, number);
-        assent_put(txn, key, (size_t)n, number, (size_t)len);
-        n = snprintf(key, sizeof key, "%slast", parts[i].prefix);
-        assent_put(txn, key, (size_t)n, number, (size_t)len);
+        put(txn, i, "", number, bytes_of_text(number));
+        put(txn, i, "last", "", bytes_of_text(number));
         if (over.bulk > 0)
-            put_bulk(txn, parts[i].prefix, number);
+            put(txn, i, "bulk", number, bytes_of(bulk, sizeof bulk));
     }
     over.bulk -= over.bulk > 0;
     client_commit(&over.client, txn, TIMEOUT_US, NULL, NULL);
@@ -113,10 +110,9 @@ static void crash_follower(int part)
 static void on_upset(void *arg)
 {
     (void)arg;
-    static const int followers[] = {2, 5};
     struct machine *m = sim_one_in(&rig.sim, 3)
                             ? &rig.machine[1 + sim_below(&rig.sim, 2)]
-                            : rig_participant(followers[sim_below(&rig.sim, 2)]);
+                            : rig_participant(parts[sim_below(&rig.sim, PREFIXES)].follows);
     if (over.down == NULL && m->state == MACHINE_RUNNING && sim_one_in(&rig.sim, 2)) {
         machine_crash(m, sim_one_in(&rig.sim, 2) ? DISKS_LOSE_POWER : DISKS_LOSE_PROCESS);
         over.down = m;
