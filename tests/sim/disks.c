@@ -42,7 +42,7 @@ static struct disk_machine *machine_of(struct disks *d, const char *path)
 struct disk_node *disks_find(struct disks *d, const char *path)
 {
     struct disk_node *n;
-    for (n = machine_of(d, path)->nodes; n != NULL; n = n->next)
+    LIST_FOREACH (n, &machine_of(d, path)->nodes, link)
         if (!n->removed && strcmp(n->path, path) == 0)
             return n;
     return NULL;
@@ -53,8 +53,7 @@ struct disk_node *disks_make(struct disks *d, const char *path)
     struct disk_node *n = xcalloc(1, sizeof *n);
     n->machine = machine_of(d, path);
     n->path = xstrdup(path);
-    n->next = n->machine->nodes;
-    n->machine->nodes = n;
+    LIST_INSERT_HEAD(&n->machine->nodes, n, link);
     return n;
 }
 
@@ -67,10 +66,7 @@ static void page_free(struct disk_page *p)
 
 static void node_free(struct disk_node *n)
 {
-    struct disk_node **at = &n->machine->nodes;
-    while (*at != n)
-        at = &(*at)->next;
-    *at = n->next;
+    LIST_REMOVE(n, link);
     for (uint32_t i = 0; i < n->pages; i++)
         page_free(&n->page[i]);
     free(n->page);
@@ -161,7 +157,8 @@ struct disk_state *disks_state(struct disks *d, const char *machine)
 static uint64_t used_by(const struct disk_machine *m)
 {
     uint64_t sum = 0;
-    for (const struct disk_node *n = m->nodes; n != NULL; n = n->next)
+    const struct disk_node *n;
+    LIST_FOREACH (n, &m->nodes, link)
         sum += n->removed && n->handles == 0 ? 0 : n->size;
     return sum;
 }
@@ -360,8 +357,7 @@ int disks_sync_directory(struct disk_machine *m)
     struct disk_node *n, *next;
     if (m->state.dead || strikes(m, OPERATION_SYNC))
         return EIO;
-    for (n = m->nodes; n != NULL; n = next) {
-        next = n->next;
+    LIST_FOREACH_SAFE (n, &m->nodes, link, next) {
         n->entry_synced = !n->removed;
         node_release(n);
     }
@@ -450,7 +446,7 @@ static void node_lose_power(struct disks *d, struct disk_node *n)
 static struct disk_node *predecessor(const struct disk_node *n)
 {
     struct disk_node *p;
-    for (p = n->machine->nodes; p != NULL; p = p->next)
+    LIST_FOREACH (p, &n->machine->nodes, link)
         if (p != n && p->removed && p->entry_synced && strcmp(p->path, n->path) == 0)
             break;
     return p;
@@ -460,7 +456,7 @@ static struct disk_node *predecessor(const struct disk_node *n)
 static void directory_lose_power(struct disks *d, struct disk_machine *m)
 {
     struct disk_node *n;
-    for (n = m->nodes; n != NULL; n = n->next) {
+    LIST_FOREACH (n, &m->nodes, link) {
         if (n->removed || n->entry_synced)
             continue;
         struct disk_node *before = predecessor(n);
@@ -472,7 +468,7 @@ static void directory_lose_power(struct disks *d, struct disk_machine *m)
             before->removed = there;
         }
     }
-    for (n = m->nodes; n != NULL; n = n->next)
+    LIST_FOREACH (n, &m->nodes, link)
         if (n->removed && n->entry_synced) {
             n->removed = one_in(d, 2);
             n->entry_synced = !n->removed;
@@ -489,8 +485,7 @@ void disks_crash(struct disks *d, const char *machine, enum disks_loss loss)
         directory_lose_power(d, m);
         m->state.dead = false;
     }
-    for (n = m->nodes; n != NULL; n = next) {
-        next = n->next;
+    LIST_FOREACH_SAFE (n, &m->nodes, link, next) {
         n->locked_by = NULL;
         if (loss == DISKS_LOSE_POWER)
             node_lose_power(d, n);
@@ -521,15 +516,16 @@ bool disks_flip_at(struct disks *d, const char *path, uint64_t at, int bit)
 bool disks_flip(struct disks *d, const char *machine, char *what)
 {
     struct disk_machine *m = machine_of(d, machine);
+    struct disk_node *n;
     uint32_t files = 0;
-    for (struct disk_node *n = m->nodes; n != NULL; n = n->next)
+    LIST_FOREACH (n, &m->nodes, link)
         files += !n->removed;
     for (int tries = 0; tries < 1000 && files > 0; tries++) {
-        struct disk_node *n = m->nodes;
+        n = LIST_FIRST(&m->nodes);
         uint64_t nth = prng_below(&d->prng, files);
         while (n->removed || nth > 0) {
             nth -= !n->removed;
-            n = n->next;
+            n = LIST_NEXT(n, link);
         }
         if (n->size == 0)
             continue;
@@ -561,8 +557,7 @@ static void node_copy(struct disk_machine *m, const struct disk_node *from)
     struct disk_node *to = xmalloc(sizeof *to);
     *to = *from;
     to->machine = m;
-    to->next = m->nodes;
-    m->nodes = to;
+    LIST_INSERT_HEAD(&m->nodes, to, link);
     to->handles = 0;
     to->locked_by = NULL;
     to->path = xstrdup(from->path);
@@ -577,7 +572,8 @@ static void node_copy(struct disk_machine *m, const struct disk_node *from)
 struct disks_copy *disks_save(struct disks *d, const char *machine)
 {
     struct disks_copy *copy = xcalloc(1, sizeof *copy);
-    for (const struct disk_node *n = machine_of(d, machine)->nodes; n != NULL; n = n->next)
+    const struct disk_node *n;
+    LIST_FOREACH (n, &machine_of(d, machine)->nodes, link)
         if (!n->removed || n->entry_synced)
             node_copy(&copy->machine, n);
     return copy;
@@ -602,21 +598,19 @@ void disks_load(struct disks *d, const char *machine, const struct disks_copy *c
 {
     struct disk_machine *m = machine_of(d, machine);
     struct disk_node *n, *next;
-    for (n = m->nodes; n != NULL; n = next) {
-        next = n->next;
+    LIST_FOREACH_SAFE (n, &m->nodes, link, next)
         if (but == NULL || strcmp(n->path, but) != 0)
             node_forget(n);
-    }
     /* In their old order, which the seed's choices go by. */
-    for (n = copy->machine.nodes; n != NULL; n = n->next)
+    LIST_FOREACH (n, &copy->machine.nodes, link)
         if (but == NULL || strcmp(n->path, but) != 0)
             node_copy(m, n);
 }
 
 void disks_copy_free(struct disks_copy *copy)
 {
-    while (copy != NULL && copy->machine.nodes != NULL)
-        node_free(copy->machine.nodes);
+    while (copy != NULL && !LIST_EMPTY(&copy->machine.nodes))
+        node_free(LIST_FIRST(&copy->machine.nodes));
     free(copy);
 }
 
@@ -630,18 +624,17 @@ struct disk_file {
 static int file_look(void *arg, const char *path, enum disk_kind *kind)
 {
     struct disks *d = arg;
-    *kind = DISK_NOTHING;
+    const struct disk_machine *m = machine_of(d, path);
     if (strchr(path + 1, '/') == NULL)
-        *kind =
-            path[1] == '\0' || machine_of(d, path)->nodes != NULL ? DISK_DIRECTORY : DISK_NOTHING;
-    else if (disks_find(d, path) != NULL)
-        *kind = DISK_FILE;
-    return machine_of(d, path)->state.dead ? EIO : 0;
+        *kind = path[1] == '\0' || !LIST_EMPTY(&m->nodes) ? DISK_DIRECTORY : DISK_NOTHING;
+    else
+        *kind = disks_find(d, path) != NULL ? DISK_FILE : DISK_NOTHING;
+    return m->state.dead ? EIO : 0;
 }
 
 static int file_make_directory(void *arg, const char *path)
 {
-    return machine_of(arg, path)->nodes != NULL ? EEXIST : 0;
+    return LIST_EMPTY(&machine_of(arg, path)->nodes) ? 0 : EEXIST;
 }
 
 static int file_sync(void *arg, const char *path)
@@ -773,8 +766,8 @@ void disks_free(struct disks *d)
     struct disk_machine *m;
     while ((m = d->machines) != NULL) {
         d->machines = m->next;
-        while (m->nodes != NULL)
-            node_free(m->nodes);
+        while (!LIST_EMPTY(&m->nodes))
+            node_free(LIST_FIRST(&m->nodes));
         free(m);
     }
     free(d);

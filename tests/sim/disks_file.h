@@ -3,6 +3,8 @@
 #ifndef TESTS_SIM_DISKS_FILE_H
 #define TESTS_SIM_DISKS_FILE_H
 
+#include <bsd/sys/queue.h>
+
 #include "lib/base/prng.h"
 #include "tests/sim/disks.h"
 
@@ -20,7 +22,7 @@ struct disk_page {
 
 /* The write-ahead log's index, in the memory of one process. */
 struct disk_node {
-    struct disk_node *next;
+    LIST_ENTRY(disk_node) link;
     struct disk_machine *machine;
     char *path;
     uint64_t size, synced_size;
@@ -44,7 +46,7 @@ struct disk_machine {
     struct disk_state state;
     enum disks_fault fault;
     uint32_t countdown;
-    struct disk_node *nodes;
+    LIST_HEAD(, disk_node) nodes;
 };
 
 struct disks {

@@ -47,7 +47,7 @@ struct conn {
 };
 
 struct net_dial {
-    struct net_dial *next;
+    LIST_ENTRY(net_dial) link;
     struct net_end *end;
     node_id node;
     uint64_t backoff_us;
@@ -199,20 +199,21 @@ static bool knows(const struct net_end *e, const struct net_end *other)
            cluster_node_has_key(cluster_node(e->cluster, other->node), other->key);
 }
 
+static void dial_free(struct net_dial *d)
+{
+    LIST_REMOVE(d, link);
+    sim_clear(d->end->net->sim, &d->timer);
+    free(d);
+}
+
 void net_follow(struct net_end *e, const struct cluster *cluster)
 {
-    struct net_dial **at = &e->dials, *d;
+    struct net_dial *d, *next;
     struct conn_side *s = LIST_FIRST(&e->conns);
     e->cluster = cluster;
-    while ((d = *at) != NULL) {
-        if (cluster_node(cluster, d->node) != NULL) {
-            at = &d->next;
-            continue;
-        }
-        *at = d->next;
-        sim_clear(e->net->sim, &d->timer);
-        free(d);
-    }
+    LIST_FOREACH_SAFE (d, &e->dials, link, next)
+        if (cluster_node(cluster, d->node) == NULL)
+            dial_free(d);
     while (s != NULL) {
         const struct net_end *other = s->opposite->process;
         bool may_answer = e->key == NULL && cluster_node(cluster, other->node) == NULL;
@@ -359,15 +360,14 @@ static void on_dial(void *arg)
 void net_dial(struct net_end *e, node_id node)
 {
     struct net_dial *d;
-    for (d = e->dials; d != NULL; d = d->next)
+    LIST_FOREACH (d, &e->dials, link)
         if (d->node == node)
             return;
     d = xcalloc(1, sizeof *d);
     d->end = e;
     d->node = node;
-    d->next = e->dials;
     d->timer = (struct sim_timer){.fire = on_dial, .arg = d};
-    e->dials = d;
+    LIST_INSERT_HEAD(&e->dials, d, link);
     struct sim *sim = e->net->sim;
     const uint32_t round_trip_us = 2 * one_way_us(e, net_end_of(e->net, node));
     sim_at(sim, &d->timer, sim->now_us + round_trip_us + sim_below(sim, DIAL_MIN_US));
@@ -408,11 +408,8 @@ void net_stop(struct net_end *e, bool silently)
     struct net_dial *d;
     e->up = false;
     e->paused = false;
-    while ((d = e->dials) != NULL) {
-        e->dials = d->next;
-        sim_clear(e->net->sim, &d->timer);
-        free(d);
-    }
+    while ((d = LIST_FIRST(&e->dials)) != NULL)
+        dial_free(d);
     while ((s = LIST_FIRST(&e->conns)) != NULL) {
         s->up = false; /* no handler */
         side_down(s, !silently);
@@ -519,7 +516,8 @@ bool net_reset(struct net *n, struct net_end *e)
 
 void net_replace(struct net *n, struct net_end *e)
 {
-    for (struct net_dial *d = e->dials; d != NULL; d = d->next)
+    struct net_dial *d;
+    LIST_FOREACH (d, &e->dials, link)
         if (side_to(e, addr_node(d->node)) != NULL && sim_one_in(n->sim, 2)) {
             d->again = true;
             sim_at(n->sim, &d->timer, n->sim->now_us);

@@ -54,7 +54,7 @@ struct net_end {
     uint64_t last_conn;
     LIST_HEAD(, conn_side) conns;
     struct conn_side *to_node[NODES_MAX + 1]; /* of these, those that are up */
-    struct net_dial *dials;
+    LIST_HEAD(, net_dial) dials;
 };
 
 struct net {
