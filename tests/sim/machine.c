@@ -709,12 +709,11 @@ uint64_t machine_status(const struct machine *m, const char *name)
         return value;
     driver_status(&m->driver, monotonic_us(m, m->sim->now_us), &text);
     writer_u8(&text, 0);
-    size_t len = strlen(name);
-    for (const char *line = (const char *)text.data; line != NULL && *line != '\0';) {
+    const size_t len = strlen(name);
+    for (struct bytes rest = writer_view(&text); rest.len > 0;) {
+        const char *line = (const char *)bytes_take_line(&rest).data;
         if (strncmp(line, name, len) == 0 && line[len] == ' ')
             value = strtoull(line + len, NULL, 10);
-        line = strchr(line, '\n');
-        line = line == NULL ? NULL : line + 1;
     }
     writer_free(&text);
     return value;

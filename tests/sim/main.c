@@ -12,9 +12,9 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "lib/system/clock.h"
 #include "tests/sim/databases/seed.h"
 #include "tests/sim/mutant_choice.h"
 #include "tests/sim/run.h"
@@ -119,9 +119,7 @@ struct totals {
 
 static double now_s(void)
 {
-    struct timespec t;
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return (double)t.tv_sec + (double)t.tv_nsec / 1e9;
+    return (double)clock_now_us() / 1e6;
 }
 
 static void add_counters(void *all, const void *own, size_t bytes)

@@ -50,19 +50,16 @@ static void on_ordered(struct call *call)
                  assent_status_name(call->order.status));
 }
 
-static int index_of_prefix(const struct cluster *cluster)
+static ptrdiff_t index_of_prefix(const struct cluster *cluster)
 {
-    int i = 0;
-    while (!bytes_equal(cluster->placement[i].prefix, bytes_of_text(FLOOD_PREFIX)))
-        i++;
-    return i;
+    return cluster_place(cluster, bytes_of_text(FLOOD_PREFIX)) - cluster->placement;
 }
 
 static void order_move(struct client *client, node_id to)
 {
     const struct view *view = client_view(client);
     struct draft *d = draft_of(view->cluster);
-    d->placement[index_of_prefix(&d->file)].replica[0] = to;
+    d->placement[index_of_prefix(view->cluster)].replica[0] = to;
     client_order(client, draft_text(d), view, TIMEOUT_US, on_ordered, NULL);
 }
 
