@@ -90,7 +90,7 @@ $(PROGRESS_SIM): $(call objects,$(wildcard tests/sim/progress/*.c)) $(filter-out
 # This simulator has the mutants that the seeds with databases must find. Only their files are compiled again.
 PLANTED_SIM := $(BUILD)/planted/sim
 PLANTED     := $(patsubst %.c,$(BUILD)/planted/%.o,$(call files,participant/database/adapter,*.c) \
-                 $(addprefix coordinator/core/,names.c acceptor.c recovery.c leader.c map/owners.c map/order.c map/wanted.c) \
+                 $(addprefix coordinator/core/,applied.c names.c acceptor.c recovery.c leader.c map/owners.c map/order.c map/wanted.c) \
                  $(addprefix clients/c/,group/combiner.c point/requester.c request/order.c) \
                  participant/core/point.c lib/cluster/verdict.c lib/base/mutant.c)
 PLANTED_OWN := tests/sim/mutant_choice.o tests/sim/databases/points.o tools/gateway/ids/machine.o tools/gateway/ids/inquiry.o

@@ -622,6 +622,10 @@ static void on_message(struct coordinator *c, const struct event *e, bool looked
         names_take_bound(c, e);
         return;
     }
+    if (m->type == MSG_APPLIED) {
+        applied_pass_on(c, e);
+        return;
+    }
     if (m->type == MSG_HEALTH) {
         health_message(c, e);
         return;

@@ -350,6 +350,9 @@ void rows_take_vote(struct coordinator *c, const struct event *e);
 void rows_release(struct coordinator *c, struct held_answer *held);
 void rows_forget(struct coordinator *c);
 
+/* applied.c */
+void applied_pass_on(struct coordinator *c, const struct event *e);
+
 /* answer.c */
 /* A question about a transaction of which nothing is known here, and which is not to be remembered
  * for it; other messages get no answer. */

@@ -510,6 +510,9 @@
     X(STANDBY_SEEMS_SILENT, "a distant standby is unfit while it inspects its server") \
     X(STANDBY_KEEPS_INSPECTING, "a takeover waits for the standby's inspection") \
     X(STANDBY_INSPECTS_AGAIN, "a standby begins an inspection although its owner is unfit") \
+    X(ORDER_NOT_ASKED_EARLY, "the order of commits costs a round trip of its own") \
+    X(ORDER_WAITS_FOREVER, "a database keeps its locks for as long as another one is down") \
+    X(ORDER_AWAITS_ALL_ORPHANS, "a successor confirms no commit while another one waits") \
     X(DRAIN_ENDS_EARLY, "a drain ends before the applications have used their names") \
     X(DRAIN_NEEDS_NO_QUIET, "a drain ends between two blocks") \
     X(DRAIN_AWAITS_SCAN, "a drain begins only with the next regular scan")
@@ -556,10 +559,19 @@
     X(SERVICE_NOT_REPEATED, "a commit or abort call that has failed is not repeated")              \
     X(SERVICE_ABANDONS_ANYTHING, "an operator can abandon a transaction that is not decided")
 
+/* These concern the order of commits. */
+#define ORDER_MUTANT_MAP(X) \
+    X(ORDER_IGNORED, "a database commits before the one that the block has entered later") \
+    X(ORDER_NOT_IN_MANIFEST, "a successor commits without regard to the order") \
+    X(ORDER_SUCCESSOR_ANSWERS_EARLY, "a successor confirms a commit that is still prepared") \
+    X(ORDER_EARLY_QUESTION_ANSWERED, "a transaction that has not arrived counts as finished") \
+    X(ORDER_ASKS_ONCE, "a commit waits for the limit if its question or the answer is lost") \
+    X(ORDER_ASKS_FORMER_OWNER, "the question goes to the participant that has voted")
+
 /* `sim --databases` must find all of these. */
 #define DATABASE_SEED_MUTANT_MAP(X) \
     DATABASE_MUTANT_MAP(X) SERVICE_MUTANT_MAP(X) GROUP_MUTANT_MAP(X) POINT_MUTANT_MAP(X) \
-    REPLACEMENT_MUTANT_MAP(X) ID_MUTANT_MAP(X)
+    REPLACEMENT_MUTANT_MAP(X) ID_MUTANT_MAP(X) ORDER_MUTANT_MAP(X)
 /* clang-format on */
 
 enum mutant {

@@ -75,7 +75,7 @@ size_t msg_size(enum msg_type type)
         PART(MARK, members);
         PART(ROLLED_BACK, members);
         PART(READMIT, members);
-        PART(CANDIDATE, members);
+        PARTS(CANDIDATE, APPLIED, members);
         PART(NAME_BOUND, ping);
         PART(ACCEPT_LOSS, doubt_ask);
         PART(CONTEXT, members);
@@ -165,6 +165,7 @@ static void replicas_free(struct msg *m)
     case MSG_ROLLED_BACK:
     case MSG_READMIT:
     case MSG_CANDIDATE:
+    case MSG_APPLIED:
     case MSG_CONTEXT:
         blob_unref(m->members.body);
         break;
@@ -334,6 +335,8 @@ uint32_t msg_needs(enum msg_type type)
         return UNDERSTANDS_STANDBYS;
     if (type == MSG_RELAY)
         return UNDERSTANDS_RELAYS;
+    if (type == MSG_APPLIED)
+        return UNDERSTANDS_ORDER;
     if (msg_is_of_roll(type))
         return UNDERSTANDS_ROLLS;
     if (type == MSG_MAP_DELTA)
@@ -451,6 +454,7 @@ bool msg_has_head(enum msg_type type)
     case MSG_NAME_ASK:
     case MSG_READMIT:
     case MSG_CANDIDATE:
+    case MSG_APPLIED:
         return false;
     default:
         return true;

@@ -44,13 +44,15 @@ const char *role_name(enum role role);
 #define UNDERSTANDS_DRAINS      (1u << 21) /* the setting `drained` */
 #define UNDERSTANDS_RELAYS      (1u << 22) /* RELAY */
 #define UNDERSTANDS_ADOPTION    (1u << 23) /* owners that vote for a former owner's branches */
+#define UNDERSTANDS_ORDER       (1u << 24) /* APPLIED */
 #define UNDERSTANDS_ALL                                                                            \
     (UNDERSTANDS_CALL_RIGHTS | UNDERSTANDS_MAPS | UNDERSTANDS_FEED | UNDERSTANDS_FOLLOWERS |       \
      UNDERSTANDS_MERGE | UNDERSTANDS_FEED_OLD | UNDERSTANDS_DOUBTS | UNDERSTANDS_ROLLS |           \
      UNDERSTANDS_DELTAS | UNDERSTANDS_NEW_MASTERS | UNDERSTANDS_FOLLOW_ASK | UNDERSTANDS_HEALTH |  \
      UNDERSTANDS_MAJORITY | UNDERSTANDS_MARKS | UNDERSTANDS_GROUPS | UNDERSTANDS_TARGETS |         \
      UNDERSTANDS_ACTIVITY | UNDERSTANDS_NAMES | UNDERSTANDS_STANDBYS | UNDERSTANDS_CAUSES |        \
-     UNDERSTANDS_OVERLOAD | UNDERSTANDS_DRAINS | UNDERSTANDS_RELAYS | UNDERSTANDS_ADOPTION)
+     UNDERSTANDS_OVERLOAD | UNDERSTANDS_DRAINS | UNDERSTANDS_RELAYS | UNDERSTANDS_ADOPTION |       \
+     UNDERSTANDS_ORDER)
 /* Beside these: its cluster file came with a map. Coordinators may be others than in the file of
  * the start, which another node or a client still has: the map's number says who decides. */
 #define FILE_CAME_WITH_MAP (1u << 31)

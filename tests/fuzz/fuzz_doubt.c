@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "lib/protocol/evidence.h"
+#include "lib/protocol/sql/applied.h"
 #include "lib/protocol/sql/candidate.h"
 #include "lib/protocol/sql/manifest.h"
 
@@ -49,10 +50,13 @@ static void read_names(struct bytes input)
 static void read_candidates(struct bytes input)
 {
     struct candidate_report report;
+    struct applied applied;
     struct reader r = reader_of(input);
     struct map *m = map_new(0);
     if (candidate_report_decode(input, &report))
         msg_unref(candidate_report_msg(&report));
+    if (applied_decode(input, &applied))
+        msg_unref(applied_msg(&applied));
     map_candidates_read(&r, m);
     EACH_CANDIDATE (each, m)
         if (!r.bad && map_is_standby(m, each->node) != (each->term == 0))

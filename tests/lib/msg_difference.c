@@ -183,6 +183,7 @@ static const char *majority_difference(const struct msg *a, const struct msg *b)
     case MSG_ROLLED_BACK:
     case MSG_READMIT:
     case MSG_CANDIDATE:
+    case MSG_APPLIED:
     case MSG_CONTEXT:
         SAME_BLOB(members.body);
         break;

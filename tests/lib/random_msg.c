@@ -469,6 +469,7 @@ static void fill_rest(struct prng *p, struct msg *m)
     case MSG_ROLLED_BACK:
     case MSG_READMIT:
     case MSG_CANDIDATE:
+    case MSG_APPLIED:
     case MSG_CONTEXT:
         m->members.body = blob(p);
         break;

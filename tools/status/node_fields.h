@@ -25,6 +25,7 @@
     X(database_failed_holds)                                                                       \
     X(database_held_us)                                                                            \
     X(database_oldest_ms)                                                                          \
+    X(database_order_timeouts)                                                                     \
     X(database_own_prepared)                                                                       \
     X(database_owner)                                                                              \
     X(database_points)                                                                             \

@@ -260,6 +260,9 @@ static void write_route(const assent_txn *t, struct writer *w)
         writer_u16(w, part->node);
         writer_u8(w, t->op[part->op[0]].op.kind == OP_BRANCH);
     }
+    for (const struct txn_op *op = t->op; op < t->op + t->n; op++)
+        if (op->op.kind == OP_BRANCH) /* All members need the same order of commits. */
+            writer_u16(w, op->database);
 }
 
 static enum alone_reason join(struct groups *all, struct pursuit_call *call,

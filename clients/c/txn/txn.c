@@ -646,13 +646,16 @@ struct branch_bytes {
     uint8_t value[SQL_BRANCH_VALUE_BYTES_MAX];
 };
 
-static void encode_branch(const assent_txn *t, const struct txn_op *kept, struct op *op,
+/* The part commits after the one with the index `after`, unless that is negative. */
+static void encode_branch(const assent_txn *t, const struct txn_op *kept, int after, struct op *op,
                           struct branch_bytes *bytes)
 {
     struct txid id;
     memcpy(id.b, op->value.data, TXID_BYTES);
     memcpy(bytes->key.text, op->key.data, op->key.len);
     bytes->key = sql_key_mark(bytes->key, t->repeats ? SQL_MARK_REPEATS : "");
+    if (after >= 0)
+        bytes->key = sql_key_mark_after(bytes->key, after);
     op->key = bytes_of_text(bytes->key.text);
     op->value = sql_branch_value(&id, txn_is_adopted(t, kept) ? kept->named : 0, bytes->value);
 }
@@ -666,6 +669,19 @@ bool txn_is_adopted(const assent_txn *t, const struct txn_op *op)
     return op->named != op->database || map_fences_name(t->view->map, op->named, &id);
 }
 
+/* Returns the index of the part whose first branch follows this part's first one, or -1. */
+static int part_entered_next(const assent_txn *t, const struct txn_part *part)
+{
+    int next = -1;
+    for (int i = 0; i < t->parts; i++) {
+        const uint32_t first = t->part[i].op[0];
+        if (t->op[first].op.kind == OP_BRANCH && first > part->op[0] &&
+            (next < 0 || first < t->part[next].op[0]))
+            next = i;
+    }
+    return next;
+}
+
 static struct blob *part_encode(const assent_txn *t, struct txn_part *part)
 {
     struct op *op = xcalloc(part->n, sizeof *op);
@@ -675,7 +691,7 @@ static struct blob *part_encode(const assent_txn *t, struct txn_part *part)
         const struct txn_op *kept = &t->op[part->op[k]];
         op[k] = kept->op;
         if (branch != NULL && op[k].kind == OP_BRANCH)
-            encode_branch(t, kept, &op[k], &branch[k]);
+            encode_branch(t, kept, k == 0 ? part_entered_next(t, part) : -1, &op[k], &branch[k]);
         op[k].merge.node = kept->placement != NULL && kept->placement->merge ? part->node : 0;
         if (op[k].returns_value)
             op[k].returns_value = replica_for_value(t, kept->placement) == part->node;

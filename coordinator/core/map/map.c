@@ -228,6 +228,7 @@ void maps_peer_up(struct coordinator *c, node_id node, uint32_t understands)
     node_set_put(&s->lack_majority, node, (understands & UNDERSTANDS_MAJORITY) == 0);
     node_set_put(&s->lack_standbys, node, (understands & UNDERSTANDS_STANDBYS) == 0);
     node_set_put(&s->lack_drains, node, (understands & UNDERSTANDS_DRAINS) == 0);
+    node_set_put(&s->lack_order, node, (understands & UNDERSTANDS_ORDER) == 0);
     s->candidacy[node] = (struct candidacy){0};
     node_set_put(&s->knows_deltas, node, (understands & UNDERSTANDS_DELTAS) != 0);
     if (!TAILQ_EMPTY(&c->maps.kept))

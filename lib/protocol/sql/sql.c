@@ -48,6 +48,18 @@ bool sql_key_has(struct bytes key, const char *mark)
     return memmem(key.data, key.len, mark, strlen(mark)) != NULL;
 }
 
+/* Released versions leave only two bytes for this mark. */
+struct sql_key sql_key_mark_after(struct sql_key key, int index)
+{
+    return sql_key_mark(key, (const char[]){'<', (char)('0' + index), '\0'});
+}
+
+int sql_key_after(struct bytes key)
+{
+    const bool is_marked = key.len >= 2 && key.data[key.len - 2] == '<';
+    return is_marked && key.data[key.len - 1] >= '0' ? key.data[key.len - 1] - '0' : -1;
+}
+
 struct sql_key sql_key_of(const char *participant)
 {
     return sql_key_for(SQL_NONE, participant);

@@ -30,6 +30,10 @@ struct sql_key sql_key_for(enum sql_dialect dialect, const char *participant);
 #define SQL_MARK_REPEATS "+r" /* Its client repeats it after an abort of sql_abort_releases(). */
 struct sql_key sql_key_mark(struct sql_key key, const char *mark);
 bool sql_key_has(struct bytes key, const char *mark);
+/* Appends the last mark, which says that the part commits after that of the transaction's
+ * participant with this index. The second function returns the index, or -1. */
+struct sql_key sql_key_mark_after(struct sql_key key, int index);
+int sql_key_after(struct bytes key);
 
 /* The message for SET TRANSACTION after another statement. */
 #define SQL_ISOLATION_LATE "SET TRANSACTION must be the first statement in its database"

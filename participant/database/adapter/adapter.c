@@ -12,6 +12,7 @@
 #include "participant/database/adapter/protocol/second_phase.h"
 #include "participant/database/adapter/protocol/service.h"
 #include "participant/database/adapter/queues/breaker.h"
+#include "participant/database/adapter/queues/commit_order.h"
 #include "participant/database/adapter/queues/row_queue.h"
 #include "participant/database/adapter/queues/slot_queue.h"
 #include "participant/database/adapter/queues/vote_barrier.h"
@@ -138,6 +139,20 @@ static bool on_read(struct adapter *a, const struct event *e)
     return own;
 }
 
+static void on_applied(struct adapter *a, const struct event *e)
+{
+    struct applied body;
+    if (!applied_decode(blob_bytes(e->msg->members.body), &body))
+        return;
+    struct transaction *t = transactions_find(a, &body.txid);
+    if (body.step != APPLIED_DONE)
+        inquiry_order(a, &body, e->from.node);
+    else if (t != NULL)
+        second_phase_may_commit(a, t);
+    else
+        orphans_may_commit(a, &body.txid);
+}
+
 static bool on_message(struct adapter *a, const struct event *e)
 {
     switch (e->msg->type) {
@@ -151,6 +166,9 @@ static bool on_message(struct adapter *a, const struct event *e)
         return true;
     case MSG_NAME_BOUND:
         name_query_bound(a, e);
+        return true;
+    case MSG_APPLIED:
+        on_applied(a, e);
         return true;
     case MSG_CANDIDATE:
         standby_health_hear(a, e->msg);
@@ -278,6 +296,7 @@ static bool on_event(struct adapter *a, const struct event *e)
         return on_loaded(a, &e->loaded);
     case EVENT_PEER_UP:
         name_query_peer_up(a, &e->peer);
+        commit_order_peer_up(a, &e->peer);
         return false;
     case EVENT_PEER_CLOCK:
         idempotency_hear_clock(a, e->peer.clock_ahead_ms);
@@ -299,14 +318,17 @@ static void on_effect(struct adapter *a, struct effect *effect, bool heard)
 {
     const enum record_kind kind = effect->kind == EFFECT_PERSIST ? effect->record.kind : 0;
     const bool decides = kind == RECORD_COMMITTED || kind == RECORD_ABORTED;
-    struct transaction *t = decides ? transactions_find(a, &effect->record.txid) : NULL;
+    struct transaction *t =
+        decides || kind == RECORD_FORCED ? transactions_find(a, &effect->record.txid) : NULL;
+    if (t != NULL && kind == RECORD_FORCED) /* The operator wants its locks to be released. */
+        second_phase_may_commit(a, t);
     if (kind == RECORD_WATERMARK)
         a->watermark = effect->record.ts;
     if (effect->kind == EFFECT_SEND && effect->msg->type == MSG_VOTE && a->ops->inform != NULL)
         a->ops->inform(a, effect->msg);
     if (effect->kind == EFFECT_PREPARE) {
         first_phase_prepare(a, effect);
-    } else if (t != NULL && t->state == TXN_PREPARED) {
+    } else if (t != NULL && decides && t->state == TXN_PREPARED) {
         if (a->ops->decided != NULL)
             a->ops->decided(a, effect);
         second_phase_decided(a, t, effect, heard);

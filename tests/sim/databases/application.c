@@ -96,6 +96,8 @@ static struct blob *encode(const struct share *s, enum side side, const struct m
             sql_key_mark(testbed_key(side, part->tagged && (n == 0 || s->grouped) ? &id : NULL),
                          s->grouped ? SQL_MARK_GROUP : "");
         key[n] = sql_key_mark(key[n], s->attempt->marked ? SQL_MARK_REPEATS : "");
+        if (s->is_outer && n == 0)
+            key[n] = sql_key_mark_after(key[n], side == SHOP ? LEDGER : SHOP);
         const bool adopted = s->kind == BRANCH && (part->node != voter_of(s) ||
                                                    map_fences_name(map, part->node, &part->id));
         op[n].kind = calls ? OP_CALL : s->kind == BRANCH ? OP_BRANCH : OP_SQL;
@@ -110,11 +112,21 @@ static struct blob *encode(const struct share *s, enum side side, const struct m
     return ops;
 }
 
+/* A guard can delay a PREPARE, which a block's branches never need. */
+static bool can_be_ordered(const struct attempt *a)
+{
+    for (const struct share *s = a->share; s < a->share + SIDES; s++)
+        if (s->kind == UNUSED || s->kind == GUARDED)
+            return false;
+    return true;
+}
+
 void application_send(struct attempt *a, struct client *c, void (*done)(struct call *), void *arg)
 {
     const node_id owner = application_owner(c);
     a->txid = txid_make(WALL_MS, 0, below(UINT64_MAX));
     a->late = false;
+    a->share[a->txid.b[TXID_BYTES - 1] % SIDES].is_outer = has(ORDERED) && can_be_ordered(a);
     for (enum side side = 0; side < SIDES; side++) {
         const struct share *s = &a->share[side];
         if (s->kind == UNUSED)

@@ -3,6 +3,7 @@
 
 #define WAIT_US    (SQL_BRANCH_WAIT_MS * UINT64_C(1000))
 #define DECIDED_US 50000u /* Without faults, rows are unlocked this soon after the decision. */
+#define ANSWER_US  (4 * SECOND_US) /* Without faults, a waiting participant is answered this soon. */
 #define ORPHAN_US  ((BRANCH_MS + 2500) * UINT64_C(1000)) /* Two recovery scans may be needed. */
 
 struct share *share_of(const struct txid *txid, node_id node)
@@ -115,6 +116,30 @@ void checks_runs(const struct part *part)
                 part, "statements run while another transaction with their guard is prepared");
 }
 
+static void check_order(const struct part *outer)
+{
+    if (!outer->share->is_outer || outer->by_hand || outer->restored || outer->reused)
+        return;
+    EACH_PART_OF (inner, &outer->share->attempt->share[outer->side == SHOP ? LEDGER : SHOP])
+        require(inner->finished_us != 0, outer,
+                "a database commits before the one that was entered later");
+}
+
+/* After a replacement, no coordinator knows whom to ask. A lost owner cannot reach any. */
+static void check_order_timeout(struct attempt *a, const struct process *by)
+{
+    const enum side side = by->side;
+    const struct share *inner = &a->share[side == SHOP ? LEDGER : SHOP];
+    const node_id owner = map_owner(rig_map(), voter_of(inner));
+    uint64_t possible_us = MAX(world.faults_until_us, world.serverless_until_us[owner]);
+    a->share[side].is_outer = false;
+    EACH_PART_OF (p, inner)
+        possible_us = MAX(possible_us, p->txn->state == IS_PREPARED ? NOW_US : p->finished_us);
+    require(NOW_US < possible_us + ANSWER_US || cluster_node(rig_file(), owner) == NULL ||
+                has(REPLACES) || by->id == world.gone,
+            inner->part[0], "a commit waits for another one that has long been done");
+}
+
 void checks_changed(struct server_txn *txn, enum server_state from)
 {
     static const char *const states[] = {"lost", "open", "prepared", "committed", "rolled back"};
@@ -125,6 +150,10 @@ void checks_changed(struct server_txn *txn, enum server_state from)
             p->by_hand ? " (by hand)" : "");
     p->lost |= txn->state == IS_ABSENT;
     p->position = p->position == 0 ? txn->position : p->position;
+    if (txn->state == IS_COMMITTED)
+        check_order(p);
+    if (txn->state == IS_COMMITTED || txn->state == IS_ROLLED_BACK)
+        p->finished_us = NOW_US;
     if (txn->state == IS_PREPARED)
         p->unlock_by_us = NOW_US + ORPHAN_US;
     if (from == IS_PREPARED)
@@ -187,7 +216,7 @@ static void on_sent(void *oracle, struct machine *m, struct addr to, const struc
         s->attempt->committed_us = NOW_US;
     EACH_PART_OF (p, s)
         if (msg->type == MSG_DECIDE && s->vote == VOTE_PREPARED && has(CALM) && !has(STANDBYS))
-            p->unlock_by_us = MIN(p->unlock_by_us, NOW_US + DECIDED_US);
+            p->unlock_by_us = MIN(p->unlock_by_us, NOW_US + (s->is_outer ? 2 : 1) * DECIDED_US);
 }
 
 static void take_record(const struct machine *m, const struct record *r)
@@ -281,6 +310,10 @@ void checks_warned(const char *event, const char *sentence)
     EACH_ATTEMPT (a)
         a->share[by->side].diverged |=
             diverged && strstr(sentence, txid_text(&a->txid, txid)) != NULL;
+    if (strcmp(event, "database.order_timeout") == 0)
+        EACH_ATTEMPT (a)
+            if (strstr(sentence, txid_text(&a->txid, txid)) != NULL)
+                check_order_timeout(a, by);
     if (strcmp(event, "database.left_prepared") == 0)
         EACH_PART (p)
             p->listed |= strstr(sentence, p->txn->name.text) != NULL &&

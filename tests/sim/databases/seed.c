@@ -251,6 +251,8 @@ void database_seed(uint64_t seed, FILE *out, struct run_result *result)
     world.features = plan->always | (world.features & (unsigned)below(UINT32_MAX));
     if (has(CALM) && has(STANDBYS))
         world.features = GATEWAYS | STANDBYS | BOUNCES | CALM;
+    if (seed / DATABASE_PLANS % 4 == 3 && !has(SERVICE | RELEASED))
+        world.features |= ORDERED;
     world.usual = has(OVERLOAD) ? HOT_ROW : has(POINTS) ? PLAIN + (unsigned)below(4) : BRANCH;
     if (has(FLAKY))
         combiner_simulate();

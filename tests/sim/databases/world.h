@@ -41,6 +41,7 @@ enum feature {
     RESTARTS = 1 << 18,  /* All coordinators restart before a replacement. */
     RETURNS = 1 << 19,   /* The lost owner returns before it has been removed. */
     LOSES_TWO = 1 << 20, /* A coordinator is lost together with the owner. */
+    ORDERED = 1 << 21,   /* One database of each attempt commits after the other. */
     /* These seeds have no leases. No process is paused or loses its disk. */
     ONE_OWNER = FLAKY | POINTS,
 };
@@ -54,6 +55,7 @@ struct part {
     struct txid id;
     struct proof witness;     /* The proof of its commit, which the server has confirmed. */
     uint64_t position;        /* That of its first commit, or 0. */
+    uint64_t finished_us;     /* When it was last committed or rolled back, or 0. */
     uint64_t unlock_by_us;    /* Without faults, it must have ended by then. */
     uint64_t preparing_us;    /* When the participant last saw its prepare running, or 0. */
     uint64_t not_before_us;   /* The service has asked for no earlier call. */
@@ -85,6 +87,7 @@ struct share {
     bool early;     /* Its statements ran before another owner's commit with the same guard. */
     bool condemned; /* Since its vote, a rollback of its part has been able to arrive. */
     bool diverged;  /* The operator has been warned about it. */
+    bool is_outer;  /* It commits after the other share, unless that wait reaches its limit. */
 };
 
 /* One transaction of Assent. */

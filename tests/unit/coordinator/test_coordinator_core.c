@@ -13,6 +13,7 @@
 #include <cmocka.h>
 
 #include "coordinator/core/core.h"
+#include "lib/protocol/sql/applied.h"
 #include "coordinator/core/record.h"
 #include "lib/protocol/causes/released.h"
 #include "lib/protocol/sql/candidate.h"
@@ -1717,9 +1718,29 @@ static void a_standby_that_starts_after_its_owner_has_died_hears_that_it_may_ado
     assert_int_equal(sent_n(MSG_CANDIDATE, P2), 1);
 }
 
+static void ask_whether_applied(uint32_t p2_understands)
+{
+    struct event up = {.kind = EVENT_PEER_UP,
+                       .peer = {.node = P2, .incarnation = 3, .understands = p2_understands}};
+    step(&up);
+    clear();
+    receive(P1, applied_msg(&(struct applied){APPLIED_ASK_EARLY, {{1}}, P1, P2}));
+}
+
+static void a_commit_does_not_wait_for_a_released_participant(void **state)
+{
+    (void)state;
+    begin(3);
+    ask_whether_applied(UNDERSTANDS_ALL);
+    assert_true(sent_n(MSG_APPLIED, P2) == 1 && sent_n(MSG_APPLIED, P1) == 0);
+    ask_whether_applied(UNDERSTANDS_ALL & ~UNDERSTANDS_ORDER);
+    assert_true(sent_n(MSG_APPLIED, P2) == 0 && sent_n(MSG_APPLIED, P1) == 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        TEST(a_commit_does_not_wait_for_a_released_participant),
         TEST(a_client_with_a_newer_map_is_told_to_retry_a_misplaced_commit),
         TEST(a_commit_of_what_cannot_be_led_is_refused_with_its_reason),
         TEST(without_a_quorum_nothing_is_sent_that_needs_one),

@@ -1,4 +1,4 @@
-/* How long takeovers and drains last, in simulated time, if the database is far away. */
+/* How long takeovers, drains and ordered commits last, in simulated time, if the database is far away. */
 #define ASSENT_MUTANTS 1
 
 #include <setjmp.h>
@@ -10,6 +10,7 @@
 #include <sys/param.h>
 
 #include "lib/base/mutant.h"
+#include "lib/wire/ops_codec.h"
 #include "tests/sim/databases/testbed.h"
 
 #define STANDBY       (FIRST_OWNER + 1)
@@ -23,7 +24,24 @@ static struct {
     struct client admin;
     bool is_owner_silent; /* The server no longer answers the first owner. */
     bool is_ordered;
+    uint64_t round_trip_us; /* Between a participant and its server. */
+    struct block {
+        struct participants participants;
+        struct blob *ops[SIDES];
+        struct server_txn *branch[SIDES];
+    } block[2];
+    const struct server_txn *stuck[2]; /* No commit of these reaches the server. */
+    const struct server_txn *watched;
+    int order_timeouts;
 } world;
+
+static bool is_stuck(const struct process *p, const struct job *job)
+{
+    for (int i = 0; i < 2 && job->kind == JOB_COMMIT && p->id != STANDBY; i++)
+        if (world.stuck[i] == server_txn(p->server, job->name.text))
+            return true;
+    return p->id == FIRST_OWNER && world.is_owner_silent;
+}
 
 static void answer(void *arg)
 {
@@ -39,8 +57,8 @@ static void submit(struct job *job)
     const struct process *p = backend_arg();
     const bool inspects = p->id == STANDBY && job->kind == JOB_SCAN && !job_scan(job)->urgent;
     job->connection = p->id;
-    if (p->id != FIRST_OWNER || !world.is_owner_silent)
-        testbed_after(inspects ? INSPECTION_US : ROUND_TRIP_US, answer, job);
+    if (!is_stuck(p, job))
+        testbed_after(inspects ? INSPECTION_US : world.round_trip_us, answer, job);
 }
 
 static void cut(struct job *job)
@@ -50,6 +68,7 @@ static void cut(struct job *job)
 
 static void warn(const char *event, const char *sentence)
 {
+    world.order_timeouts += strcmp(event, "database.order_timeout") == 0;
     sim_say(&rig.sim, "%s: %s", event, sentence);
 }
 
@@ -71,6 +90,7 @@ static void start(node_id standby)
         .backend = {.submit = submit, .cut = cut, .warn = warn, .drain = drain_order},
         .ends = ends};
     memset(&world, 0, sizeof world);
+    world.round_trip_us = ROUND_TRIP_US;
     rig_init(1, NULL);
     testbed_open(&(struct layout){.coordinators = COORDINATORS,
                                   .seat = {FIRST_OWNER, standby},
@@ -85,15 +105,17 @@ static void start(node_id standby)
     sim_run_for(&rig.sim, 10 * SECOND_US);
 }
 
-/* Returns how long it takes until the condition holds, or at most ten seconds. It ends the run. */
+/* Returns how long it takes until the condition holds, or at most fifteen seconds. It ends the run. */
 static uint64_t time_until(bool (*holds)(void))
 {
     const uint64_t began_us = rig.sim.now_us;
-    while (!holds() && !rig.sim.failed && rig.sim.now_us < began_us + 10 * SECOND_US)
+    while (!holds() && !rig.sim.failed && rig.sim.now_us < began_us + 15 * SECOND_US)
         sim_run_for(&rig.sim, 10 * MS);
     const uint64_t us = rig.sim.now_us - began_us;
     assert_false(rig.sim.failed);
     testbed_close();
+    for (int i = 0; i < 2 * SIDES; i++)
+        blob_unref(world.block[i / SIDES].ops[i % SIDES]);
     return us;
 }
 
@@ -176,6 +198,87 @@ static uint64_t quiet_before_end_us(void)
     return time_until(is_drained);
 }
 
+/* ---- the order of commits ---- */
+
+static void on_committed(struct call *call)
+{
+    assert_int_equal(call->pursuit.status, ASSENT_OK);
+}
+
+/* Prepares a block in both databases, and sends its commit request. */
+static void commit_block(struct block *b, enum side outer)
+{
+    const uint64_t ms = machine_wall_ms(rig_machine(SHOP_NODE));
+    b->participants = (struct participants){SIDES, {SHOP_NODE, FIRST_OWNER}};
+    for (enum side side = 0; side < SIDES; side++) {
+        const struct txid id = sql_branch_id(ms, 0, (uint64_t)outer << 32);
+        const struct sql_name name = sql_name_of(rig.cluster->id, b->participants.id[side], &id);
+        struct sql_key key = testbed_key(side, NULL);
+        uint8_t value[SQL_BRANCH_VALUE_BYTES_MAX];
+        if (side == outer)
+            key = sql_key_mark_after(key, side == SHOP ? LEDGER : SHOP);
+        server_prepare(&bed.server[side], name.text, false, NULL);
+        b->branch[side] = server_txn(&bed.server[side], name.text);
+        b->ops[side] = ops_encode(&(struct op){.kind = OP_BRANCH,
+                                               .key = bytes_of_text(key.text),
+                                               .value = sql_branch_value(&id, 0, value)},
+                                  1);
+    }
+    client_commit_encoded(&world.admin,
+                          (struct pursuit_config){.head.txid = txid_make(ms, 0, outer + 1U),
+                                                  .deadline_us = rig.sim.now_us + 5 * SECOND_US,
+                                                  .priority_ms = ms,
+                                                  .participants = &b->participants,
+                                                  .ops = b->ops},
+                          on_committed, NULL);
+}
+
+static bool has_committed(void)
+{
+    return world.watched->state == IS_COMMITTED;
+}
+
+/* Returns the time between the two commits. The inner participant is near the leader, the outer one
+ * is far away, and each is near its server. */
+static uint64_t outer_commit_us(void)
+{
+    start(0);
+    rig_set_latencies(ROUND_TRIP_US / 2, ROUND_TRIP_US / 2);
+    world.round_trip_us = MS;
+    commit_block(world.block, SHOP);
+    while (world.block->branch[LEDGER]->state != IS_COMMITTED && !rig.sim.failed)
+        sim_run_for(&rig.sim, MS);
+    world.watched = world.block->branch[SHOP];
+    return time_until(has_committed);
+}
+
+static uint64_t wait_for_stuck_database_us(void)
+{
+    start(0);
+    commit_block(world.block, LEDGER);
+    world.stuck[0] = world.block->branch[SHOP];
+    world.watched = world.block->branch[LEDGER];
+    const uint64_t us = time_until(has_committed);
+    assert_int_equal(world.order_timeouts, mutant_active == MUTANT_NONE);
+    return us;
+}
+
+/* The ledger's successor inherits two commits. The shop waits for one, and the other for the shop. */
+static uint64_t wait_for_waiting_successor_us(void)
+{
+    start(STANDBY);
+    commit_block(&world.block[0], SHOP);
+    commit_block(&world.block[1], LEDGER);
+    world.stuck[0] = world.block[0].branch[LEDGER];
+    world.stuck[1] = world.block[1].branch[SHOP];
+    sim_run_for(&rig.sim, SECOND_US / 2);
+    world.is_owner_silent = true; /* No answer may be on its way when the jobs are freed. */
+    sim_run_for(&rig.sim, 2 * ROUND_TRIP_US);
+    machine_crash(rig_machine(FIRST_OWNER), DISKS_LOSE_PROCESS);
+    world.watched = world.block[0].branch[SHOP];
+    return time_until(has_committed);
+}
+
 /* ---- the limits ---- */
 
 /* Asserts that the time is within the limits, and that it is not with the mutant. */
@@ -191,7 +294,7 @@ static void assert_time(uint64_t (*measure)(void), uint64_t least_ms, uint64_t m
 static void a_standby_stays_fit_during_its_inspections(void **state)
 {
     (void)state;
-    assert_time(standby_stays_fit_us, 10000, 10000, MUTANT_STANDBY_SEEMS_SILENT);
+    assert_time(standby_stays_fit_us, 15000, 15000, MUTANT_STANDBY_SEEMS_SILENT);
 }
 
 static void an_inspection_does_not_delay_a_takeover(void **state)
@@ -214,6 +317,24 @@ static void a_drain_ends_a_second_after_the_last_branch(void **state)
     assert_time(quiet_before_end_us, 1000, 1500, MUTANT_DRAIN_NEEDS_NO_QUIET);
 }
 
+static void the_order_of_commits_needs_no_question_after_the_decision(void **state)
+{
+    (void)state;
+    assert_time(outer_commit_us, 40, 60, MUTANT_ORDER_NOT_ASKED_EARLY);
+}
+
+static void a_commit_waits_ten_seconds_for_another_database(void **state)
+{
+    (void)state;
+    assert_time(wait_for_stuck_database_us, 10000, 10500, MUTANT_ORDER_WAITS_FOREVER);
+}
+
+static void a_successor_confirms_one_commit_while_another_waits(void **state)
+{
+    (void)state;
+    assert_time(wait_for_waiting_successor_us, 0, 4000, MUTANT_ORDER_AWAITS_ALL_ORPHANS);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -221,6 +342,9 @@ int main(void)
         cmocka_unit_test(an_inspection_does_not_delay_a_takeover),
         cmocka_unit_test(a_drain_begins_at_once_and_lasts_two_seconds),
         cmocka_unit_test(a_drain_ends_a_second_after_the_last_branch),
+        cmocka_unit_test(the_order_of_commits_needs_no_question_after_the_decision),
+        cmocka_unit_test(a_commit_waits_ten_seconds_for_another_database),
+        cmocka_unit_test(a_successor_confirms_one_commit_while_another_waits),
     };
     return cmocka_run_group_tests_name("pauses", tests, NULL, NULL);
 }

@@ -52,6 +52,8 @@ static const struct plain {
      "acknowledges them."},
     {"database_warnings", NODE_FIELD_database_warnings, 1,
      "Database warnings that assent status shows."},
+    {"database_order_timeouts_total", NODE_FIELD_database_order_timeouts, 1,
+     "Commits that did not wait any longer for a database that the block had entered later."},
     {"database_points_total", NODE_FIELD_database_points, 1,
      "Holds for a consistent point that were released in time."},
     {"database_failed_holds_total", NODE_FIELD_database_failed_holds, 1,

@@ -7,6 +7,7 @@
 #include "participant/database/adapter/protocol/branch_lookup.h"
 #include "participant/database/adapter/protocol/second_phase.h"
 #include "participant/database/adapter/queues/breaker.h"
+#include "participant/database/adapter/queues/commit_order.h"
 #include "participant/database/adapter/queues/row_queue.h"
 #include "participant/database/adapter/queues/slot_queue.h"
 #include "participant/database/adapter/queues/vote_barrier.h"
@@ -94,6 +95,7 @@ static void write_status(const struct adapter *a, struct status *status)
     slot_queue_status(a, status);
     standby_health_status(a, status);
     vote_barrier_status(a, status);
+    commit_order_status(a, status);
     drain_status(a, status);
     restore_point_status(a, status);
     lost_commits_status(a, status);

@@ -7,6 +7,7 @@
 #include "participant/database/adapter/protocol/lifecycle.h"
 #include "participant/database/adapter/protocol/second_phase.h"
 #include "participant/database/adapter/queues/breaker.h"
+#include "participant/database/adapter/queues/commit_order.h"
 #include "participant/database/adapter/queues/execution.h"
 #include "participant/database/adapter/queues/intent.h"
 #include "participant/database/adapter/queues/row_queue.h"
@@ -96,6 +97,7 @@ void first_phase_vote(struct adapter *a, struct transaction *t)
         const struct claim *holder = idempotency_holder(a, &claim->id);
         INVARIANT(D8, holder != NULL && holder->transaction == t);
     }
+    commit_order_ask_early(a, t);
     vote_barrier_pass(a, t);
 }
 

@@ -20,22 +20,37 @@ struct waiting_clients {
 
 static void await_end(struct transaction *t, const struct asker *asker)
 {
-    const uint32_t n = t->inquiry == NULL ? 0 : t->inquiry->arrived;
+    struct waiting_clients *all = t->inquiry.clients;
+    const uint32_t n = all == NULL ? 0 : all->arrived;
     if (n < WAITING_MAX)
-        t->inquiry = xrealloc(t->inquiry, sizeof *t->inquiry + (n + 1) * sizeof *asker);
-    t->inquiry->asker[n % WAITING_MAX] = *asker;
-    t->inquiry->arrived = n + 1;
+        all = t->inquiry.clients = xrealloc(all, sizeof *all + (n + 1) * sizeof *asker);
+    all->asker[n % WAITING_MAX] = *asker;
+    all->arrived = n + 1;
+}
+
+/* The way through the nearest coordinator is the shortest, but only the relay is known to work. */
+static void release_waiter(struct adapter *a, const struct txid *txid, node_id waiter,
+                           node_id relay)
+{
+    const node_id near = participant_config_of(context_core(a))->near_coordinator;
+    struct msg *m = applied_msg(&(struct applied){APPLIED_DONE, *txid, waiter, a->config.self});
+    if (near != 0 && near != relay)
+        effect_send(a->effects, addr_node(near), msg_ref(m));
+    effect_send(a->effects, addr_node(relay), m);
 }
 
 void inquiry_finished(struct adapter *a, struct transaction *t)
 {
-    for (uint32_t i = 0; t->inquiry != NULL && i < MIN(t->inquiry->arrived, WAITING_MAX); i++)
-        inquiry_commit(a, &t->head.txid, &t->inquiry->asker[i]);
+    const struct waiting_clients *all = t->inquiry.clients;
+    if (t->inquiry.waiter != 0 && t->outcome.kind == OUTCOME_COMMITTED)
+        release_waiter(a, &t->head.txid, t->inquiry.waiter, t->inquiry.relay);
+    for (uint32_t i = 0; all != NULL && i < MIN(all->arrived, WAITING_MAX); i++)
+        inquiry_commit(a, &t->head.txid, &all->asker[i]);
 }
 
 void inquiry_forget(struct transaction *t)
 {
-    free(t->inquiry);
+    free(t->inquiry.clients);
 }
 
 static bool may_lack_commits(const struct adapter *a)
@@ -131,6 +146,31 @@ static void report_lookup(struct adapter *a, const struct id_question *question,
         FACT_LOOKED_UP | fact_if(good && evidence->undone, FACT_MEMBER_HARMED) |
         fact_if(good && found->journaled && evidence->state != SQL_ID_ABSENT, FACT_ID_IN_JOURNAL);
     report(a, &question->txid, &question->asker, facts, good ? NULL : found->detail);
+}
+
+/* Returns whether the database has finished a committed transaction that the adapter lacks. Other
+ * inherited commits do not count, because they may be waiting for the database that asks. */
+static bool has_ended(const struct adapter *a, const struct txid *txid)
+{
+    if (MUTANT(ORDER_SUCCESSOR_ANSWERS_EARLY))
+        return ownership_is_current(a);
+    if (MUTANT(ORDER_AWAITS_ALL_ORPHANS) && successor_waits(a))
+        return false;
+    const bool has_scanned =
+        !successor_waits(a) || (!successor_needs_scan(a) && restore_point_server_is_usable(a));
+    return a->confirmed && ownership_is_current(a) && has_scanned && !orphans_may_include(a, txid);
+}
+
+void inquiry_order(struct adapter *a, const struct applied *question, node_id relay)
+{
+    struct transaction *t = transactions_find(a, &question->txid);
+    const bool is_decided = question->step == APPLIED_ASK || MUTANT(ORDER_EARLY_QUESTION_ANSWERED);
+    if (t != NULL && t->state != TXN_FINISHED) {
+        t->inquiry.waiter = question->waiter;
+        t->inquiry.relay = relay;
+    } else if (t != NULL || (is_decided && has_ended(a, &question->txid))) {
+        release_waiter(a, &question->txid, question->waiter, relay);
+    }
 }
 
 /* ---- ids ---- */

@@ -2,6 +2,7 @@
 #ifndef PARTICIPANT_DATABASE_ADAPTER_PROTOCOL_INQUIRY_H
 #define PARTICIPANT_DATABASE_ADAPTER_PROTOCOL_INQUIRY_H
 
+#include "lib/protocol/sql/applied.h"
 #include "participant/database/adapter/evidence/idempotency.h"
 #include "participant/database/adapter/state/transaction.h"
 
@@ -11,7 +12,9 @@ void inquiry_commit(struct adapter *a, const struct txid *txid, const struct ask
 void inquiry_id(struct adapter *a, const struct asker *asker);
 /* Continues either of those after a lookup, and frees its job. */
 void inquiry_looked_up(struct adapter *a, const struct id_question *question, struct job *found);
-/* Answers the clients that have waited for the transaction. */
+/* Answers another database's participant once this one has finished the transaction (D11). */
+void inquiry_order(struct adapter *a, const struct applied *question, node_id relay);
+/* Answers all that have waited for the transaction. */
 void inquiry_finished(struct adapter *a, struct transaction *t);
 void inquiry_forget(struct transaction *t);
 /* Ends the warning with this txid, for `assent mended`. */

@@ -8,6 +8,7 @@
 #include "participant/database/adapter/protocol/branch_lookup.h"
 #include "participant/database/adapter/protocol/inquiry.h"
 #include "participant/database/adapter/protocol/lifecycle.h"
+#include "participant/database/adapter/queues/commit_order.h"
 #include "participant/database/adapter/queues/intent.h"
 #include "participant/database/adapter/queues/row_queue.h"
 #include "participant/database/adapter/queues/slot_queue.h"
@@ -190,6 +191,12 @@ static void tell(struct adapter *a, struct transaction *t)
         timer_set(&a->timers, &t->timer, t->not_before_us);
         return;
     }
+    if (t->outcome.kind == OUTCOME_COMMITTED && !MUTANT(ORDER_IGNORED) &&
+        commit_order_delays(a, &t->order, &t->head.txid)) {
+        timer_set(&a->timers, &t->timer, t->order.ask_us);
+        return;
+    }
+    t->order.awaited = 0;
     if (!a->traits->has_pool) /* Its calls have a timeout of their own. */
         timer_clear(&a->timers, &t->timer);
     else
@@ -267,6 +274,14 @@ void second_phase_job_ended(struct adapter *a, struct piece *piece)
 void second_phase_timer(struct adapter *a, struct transaction *t)
 {
     if (!transaction_cancel_jobs(a, t))
+        tell(a, t);
+}
+
+void second_phase_may_commit(struct adapter *a, struct transaction *t)
+{
+    const bool waits = t->order.awaited != 0 && t->order.until_us != 0 && t->state == TXN_FINISHING;
+    t->order.awaited = 0;
+    if (waits)
         tell(a, t);
 }
 

@@ -19,7 +19,8 @@ void name_query_forget(struct transaction *t)
     blob_unref(t->name_query.manifest);
 }
 
-/* The detail of a branch is its proof, a slash and its id, as far as a successor needs them. */
+/* The detail of a branch is its proof, a slash and its id, as far as a successor needs them. A "<"
+ * and the participant whose commit comes first can follow. */
 static struct blob *manifest_of(const struct adapter *a, struct transaction *t)
 {
     struct writer w = {0};
@@ -32,6 +33,9 @@ static struct blob *manifest_of(const struct adapter *a, struct transaction *t)
                      piece->proof.kind == PROOF_JOURNAL_ROW ? 0
                                                             : (int)strcspn(piece->proof.text, "/"),
                      piece->proof.text, sql_id_attach((struct sql_key){"/"}, id).text);
+        const size_t len = strlen(detail);
+        if (t->order.awaited != 0 && !MUTANT(ORDER_NOT_IN_MANIFEST))
+            snprintf(detail + len, sizeof detail - len, "<%u", t->order.awaited);
         struct manifest_entry entry = {t->head.txid, a->config.self, piece->id,
                                        bytes_of_text(detail)};
         manifest_write(&w, &entry);
@@ -74,6 +78,11 @@ struct inherited_commit name_query_read_entry(const struct manifest_entry *entry
     const uint8_t *dash = memchr(entry->detail.data, '-', entry->detail.len);
     const struct sql_id id = sql_id_of(entry->detail);
     struct inherited_commit commit = {0};
+    char text[MANIFEST_DETAIL_BYTES_MAX + 1];
+    snprintf(text, sizeof text, "%.*s", (int)entry->detail.len, (const char *)entry->detail.data);
+    const char *mark = strchr(text, '<');
+    const unsigned long awaited = mark == NULL ? 0 : strtoul(mark + 1, NULL, 10);
+    commit.order.awaited = awaited <= NODES_MAX ? (node_id)awaited : 0;
     if (dash != NULL)
         snprintf(commit.number, sizeof commit.number, "%.*s", (int)(dash - entry->detail.data),
                  (const char *)entry->detail.data);
@@ -94,22 +103,15 @@ void name_query_peer_up(struct adapter *a, const struct event_peer *peer)
 
 bool name_query_allows_adoption(const struct adapter *a)
 {
-    const struct participant_config *config = participant_config_of(context_core(a));
-    for (int i = 0; i < config->coordinators; i++)
-        if (node_set_has(&a->name_query->unaware, config->coordinator[i]))
-            return false;
-    return true;
+    return !context_has_coordinator_in(a, &a->name_query->unaware);
 }
 
 void name_query_ask(struct adapter *a, node_id node, const struct txid *id)
 {
-    const struct participant_config *config = participant_config_of(context_core(a));
-    for (int i = 0; i < config->coordinators; i++) {
-        struct msg *m = msg_new(MSG_NAME_ASK, NULL);
-        m->doubt_ask.request = ownership_get(a).term;
-        m->doubt_ask.body = name_ask_encode(node, id);
-        effect_send(a->effects, addr_node(config->coordinator[i]), m);
-    }
+    struct msg *m = msg_new(MSG_NAME_ASK, NULL);
+    m->doubt_ask.request = ownership_get(a).term;
+    m->doubt_ask.body = name_ask_encode(node, id);
+    context_tell_coordinators(a, m);
 }
 
 /* A released coordinator gets no question, and counts as having answered. */

@@ -10,6 +10,7 @@
 struct inherited_commit {
     char number[PROOF_TEXT_BYTES]; /* PostgreSQL's id of the branch that had the vote, or "". */
     struct sql_id_row row;         /* The commit has to write this row, unless it is empty. */
+    struct order_wait order;
 };
 
 void name_query_track(struct adapter *a, const struct transaction *t);

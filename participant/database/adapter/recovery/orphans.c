@@ -1,6 +1,7 @@
 #include "participant/database/adapter/recovery/orphans.h"
 
 #include "lib/base/invariant.h"
+#include "participant/database/adapter/queues/commit_order.h"
 #include "participant/database/adapter/queues/vote_barrier.h"
 #include "participant/database/adapter/recovery/adoption.h"
 #include "participant/database/adapter/recovery/name_query.h"
@@ -116,6 +117,9 @@ static void carry_out(struct adapter *a, struct orphan *o, enum job_kind verdict
     o->state = ORPHAN_JUDGED;
     o->has_verdict = true;
     o->verdict = verdict;
+    if (verdict != JOB_ROLLBACK && commit_order_delays(a, &o->commit.order, &o->txid))
+        return; /* Each scan tries again. */
+    o->commit.order.awaited = 0;
     o->job = job_new(verdict, o->name);
     o->job->branch = o->inherited && verdict != JOB_ROLLBACK && sql_is_branch(&o->id);
     if (verdict == JOB_ROLLBACK)
@@ -276,6 +280,16 @@ bool orphans_hear(struct adapter *a, const struct event *e)
     return o->has_verdict || o->unused != was_unused;
 }
 
+void orphans_may_commit(struct adapter *a, const struct txid *txid)
+{
+    for (struct orphan *o = a->orphans->by_name; o != NULL; o = o->hh.next) {
+        if (o->commit.order.awaited == 0 || !txid_equal(&o->txid, txid))
+            continue;
+        o->commit.order.awaited = 0;
+        carry_out(a, o, o->verdict);
+    }
+}
+
 /* ---- jobs and scans ---- */
 
 static void report_finished(struct adapter *a, const struct orphan *o)
@@ -397,6 +411,17 @@ bool orphans_may_have_committed(const struct adapter *a)
             (o->inherited || o->state == ORPHAN_JUDGED) && o->verdict != JOB_ROLLBACK;
         if (o->state == ORPHAN_LISTED ? !o->misplaced
                                       : may_commit && (!o->answered || o->why != NULL))
+            return true;
+    }
+    return false;
+}
+
+bool orphans_may_include(const struct adapter *a, const struct txid *txid)
+{
+    for (const struct orphan *o = a->orphans->by_name; o != NULL; o = o->hh.next) {
+        const bool is_unknown = !o->has_verdict && !o->unused && o->state != ORPHAN_LISTED;
+        const bool matches = txid_equal(&o->txid, txid) && (!o->answered || o->why != NULL);
+        if (is_of_other_term(a, o) || (o->inherited && (is_unknown || matches)))
             return true;
     }
     return false;

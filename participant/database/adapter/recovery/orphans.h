@@ -30,11 +30,15 @@ bool orphans_include(const struct adapter *a, const struct sql_name *name);
 bool orphans_loaded(struct adapter *a, const struct sql_name *name, const struct record *outcome);
 /* Takes a coordinator's answer to NAME_ASK. Returns whether it has decided an orphan. */
 bool orphans_hear(struct adapter *a, const struct event *e);
+/* Ends the wait of this transaction's orphans for another database (D11). */
+void orphans_may_commit(struct adapter *a, const struct txid *txid);
 /* Frees the job. */
 void orphans_job_ended(struct adapter *a, struct job *job);
 
 /* Returns whether the database may lack a part of a committed transaction. */
 bool orphans_may_have_committed(const struct adapter *a);
+/* Returns whether an unfinished orphan belongs to this committed transaction, or may. */
+bool orphans_may_include(const struct adapter *a, const struct txid *txid);
 /* Returns whether the participant may yet commit an inherited orphan without an operator. */
 bool orphans_await_commit(const struct adapter *a);
 /* Passes each running job to ownership_limit_rollback(). */

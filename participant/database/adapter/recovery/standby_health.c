@@ -175,9 +175,7 @@ void standby_health_report(struct adapter *a)
                                    .notes = writer_view(&notes),
                                    .yields = true,
                                    .quiet_at = quiet ? context_map(a)->number : 0});
-    for (int i = 0; i < config->coordinators; i++)
-        effect_send(a->effects, addr_node(config->coordinator[i]), msg_ref(m));
-    msg_unref(m);
+    context_tell_coordinators(a, m);
     writer_free(&notes);
 }
 

@@ -43,6 +43,23 @@ void context_tell_core(struct adapter *a, struct event e)
     a->host.step(a->host.arg, &e, &a->from_core);
 }
 
+void context_tell_coordinators(struct adapter *a, struct msg *m)
+{
+    const struct participant_config *config = participant_config_of(context_core(a));
+    for (int i = 0; i < config->coordinators; i++)
+        effect_send(a->effects, addr_node(config->coordinator[i]), msg_ref(m));
+    msg_unref(m);
+}
+
+bool context_has_coordinator_in(const struct adapter *a, const struct node_set *nodes)
+{
+    const struct participant_config *config = participant_config_of(context_core(a));
+    for (int i = 0; i < config->coordinators; i++)
+        if (node_set_has(nodes, config->coordinator[i]))
+            return true;
+    return false;
+}
+
 void context_submit(struct adapter *a, struct job *job, struct timer *timer, uint64_t deadline_us)
 {
     timer->kind = TIMER_JOB;

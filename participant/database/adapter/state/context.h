@@ -71,7 +71,7 @@ struct module {
     X(voting) X(vote_barrier) X(slot_queue) X(row_queue) X(id_horizon) X(heuristic) \
     X(lost_commits) X(restore_point) X(idempotency) X(name_query) X(adoption) X(orphans) \
     X(successor) X(drain) X(owner_notes) X(standby_health) X(branch_lookup) X(second_phase) \
-    X(service) X(first_phase)
+    X(service) X(first_phase) X(commit_order)
 /* clang-format on */
 
 struct adapter {
@@ -124,6 +124,9 @@ const char *context_own_name(const struct adapter *a);
 
 /* Steps the core, whose effects go to `from_core`. */
 void context_tell_core(struct adapter *a, struct event e);
+/* Takes over the reference to the message. */
+void context_tell_coordinators(struct adapter *a, struct msg *m);
+bool context_has_coordinator_in(const struct adapter *a, const struct node_set *nodes);
 /* Lends the job to the host, and sets the timer that cancels it. */
 void context_submit(struct adapter *a, struct job *job, struct timer *timer, uint64_t deadline_us);
 /* Appends a DATABASE record to `effects`, and frees the body. */

@@ -55,6 +55,9 @@ static void read_keys(const struct adapter *a, struct transaction *t)
     const bool marked = run->ops.n > 0 && op->kind != OP_GUARD;
     t->group = run->group = marked && sql_key_has(op->key, SQL_MARK_GROUP);
     t->repeats = marked && sql_key_has(op->key, SQL_MARK_REPEATS);
+    const int after = marked ? sql_key_after(op->key) : -1;
+    if (after >= 0 && after < t->participants.n && t->participants.id[after] != a->config.self)
+        t->order.awaited = t->participants.id[after];
     t->claim = xcalloc(t->group ? run->ops.n : 1, sizeof *t->claim);
     for (uint32_t i = 0; i < run->ops.n; i++) {
         const struct sql_id id = sql_id_of(op[i].key);

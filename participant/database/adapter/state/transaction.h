@@ -66,6 +66,14 @@ struct piece {
     } recovery_scan;
 };
 
+/* A commit's wait for that of another database (D11). */
+struct order_wait {
+    node_id
+        awaited;   /* That database's participant. It is 0 if there is no wait, or none any more. */
+    bool is_asked; /* The question has left with the vote. */
+    uint64_t ask_us, until_us; /* They are 0 until the wait begins. */
+};
+
 struct transaction {
     UT_hash_handle hh;
     /* These describe the request. */
@@ -85,6 +93,7 @@ struct transaction {
     bool is_final; /* It has been aborted or refused in a way that no repetition would change. */
     int state;
     struct outcome outcome;
+    struct order_wait order;
     struct effect *record; /* The core's record that is being delayed, or NULL. */
     struct job *job; /* Its RUN, until the vote. For branches, it only has the first failure. */
     uint64_t began_us, prepared_us;
@@ -96,7 +105,10 @@ struct transaction {
     struct pass slot_queue;
     struct row_queue_entry *row_queue;
     struct decision *second_phase;
-    struct waiting_clients *inquiry;
+    struct {
+        struct waiting_clients *clients;
+        node_id waiter, relay; /* This participant has asked about it, through this coordinator. */
+    } inquiry;
     struct {
         uint64_t begin_by_us; /* Its RUN waits for a connection until then. */
         uint64_t unbegun_us;  /* When its RUN was last seen waiting for a connection. */
