@@ -48,6 +48,7 @@ type Block struct {
 	conns map[string]BranchConn
 	scope *scope
 
+	entries   entries
 	idKnown   atomic.Bool // The application has seen or chosen the id, and so may look up the outcome.
 	branches  map[string]*Branch
 	unused    map[string]spare // the names of the branches, until the first prepare
@@ -70,6 +71,7 @@ func (b *Block) Conn(database string) BranchConn {
 		panic(fmt.Sprintf("assent: the database %q was not passed to Atomic", database))
 	}
 	b.scope.pools.noteAsked(database)
+	b.entries.ask(database)
 	return conn
 }
 
@@ -100,7 +102,8 @@ func WithIsolation(level sql.IsolationLevel) AtomicOption {
 // events or other operations, it has no outcome to look up.
 func ReadOnly() AtomicOption { return func(o *atomicOptions) { o.ReadOnly = true } }
 
-// NoWait makes Atomic return as soon as the commit is decided, before the databases have applied it.
+// NoWait makes Atomic return as soon as the commit is decided, before the databases have applied it. Atomic still
+// waits if it must keep the locks of a database that is not prepared, and that the block has entered before a writer.
 func NoWait() AtomicOption { return func(o *atomicOptions) { o.noWait = true } }
 
 // Atomic begins a transaction in each database and calls block once. If block returns nil, its work commits in all
@@ -159,6 +162,7 @@ func (c *Client) Atomic(ctx context.Context, databases Databases, block func(con
 	if err := b.begin(ctx, databases, names, o); err != nil {
 		return nil, err
 	}
+	b.entries.observe(b.conns)
 	b.scope = c.newScope(databases, false, func(name string) *route {
 		own := b.conns[name].(*sqlConn)
 		return &route{tx: own.tx, server: own.server, branch: own, xa: own.xa, isolation: o.Isolation}
@@ -210,8 +214,8 @@ func (b *Block) reclaim(names ...string) {
 // commitPrepared commits in two phases. The context patient ends prepareGrace later than ctx.
 func (b *Block) commitPrepared(ctx, patient context.Context, names []string, o atomicOptions) (*Commit, error) {
 	all := Ops{ops: slices.Clone(b.ops), seen: b.seen, label: b.label, err: b.err}
-	own := len(all.ops)
-	for _, name := range names {
+	own, listed := len(all.ops), b.entries.sorted(names)
+	for _, name := range listed {
 		all.Branch(b.branches[name].Name)
 	}
 	r, err := all.request(b.id, o.noWait)
@@ -236,7 +240,7 @@ func (b *Block) commitPrepared(ctx, patient context.Context, names []string, o a
 	}
 	for i, next := range r.next {
 		if next != nil && len(r.next) == len(names) {
-			b.client.spares.keep(b.client.receive(nameKey{names[i], o.within}, *next))
+			b.client.spares.keep(b.client.receive(nameKey{listed[i], o.within}, *next))
 		}
 	}
 	if !o.noWait {

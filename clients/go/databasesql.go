@@ -59,6 +59,7 @@ type sqlConn struct {
 	site        *site // With an adapter of the application, it is nil until the prepare.
 	overlaps    bool
 	options     sql.TxOptions
+	observer    func(isVisible bool) // It is nil before the block, and if the block has one database.
 
 	isDeferred bool        // The branch may commit in one phase.
 	wrote      atomic.Bool // It was seen to write.
@@ -94,6 +95,14 @@ func (d sqlDatabase) idle() int {
 func (d sqlDatabase) reserveNamed(ctx context.Context, branch Branch, level sql.IsolationLevel, s *site) (*sqlConn, error) {
 	c := &sqlConn{branch: branch, xa: !postgresql.Matches(branch.Begin), options: sql.TxOptions{Isolation: level}, site: s}
 	return c, c.reserve(ctx, d.pool)
+}
+
+func (c *sqlConn) Observe(note func(isVisible bool)) { c.observer = note }
+
+func (c *sqlConn) noteEntry(isVisible bool) {
+	if c.observer != nil {
+		c.observer(isVisible)
+	}
 }
 
 func (c *sqlConn) reserve(ctx context.Context, pool *sql.DB) (err error) {

@@ -26,8 +26,8 @@ var (
 )
 
 // shim stands between database/sql and the driver while a block holds a connection. It lets a sql.Tx begin and end
-// without a request, and notices writes. It does not see the executions of a prepared statement, so the branch has to
-// begin before the block runs.
+// without a request, and notices statements and writes. It does not see the executions of a prepared statement, so the
+// branch has to begin before the block runs.
 //
 // database/sql has no public way to do this. Only the driver's BeginTx yields a sql.Tx, and one from a second sql.DB
 // would reject the pool's statements in Tx.Stmt. The shim therefore replaces a private field. If that field is not as
@@ -98,7 +98,13 @@ func (s *shim) send(statement string) error {
 	return err
 }
 
+func (s *shim) PrepareContext(ctx context.Context, query string) (driver.Stmt, error) {
+	s.branch.noteEntry(false)
+	return s.contextConn.PrepareContext(ctx, query)
+}
+
 func (s *shim) ExecContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Result, error) {
+	s.branch.noteEntry(true)
 	result, err := s.contextConn.ExecContext(ctx, query, args)
 	if err == driver.ErrSkip && s.branch.xa { // The statement will be prepared.
 		s.branch.noteRows(query)
@@ -111,6 +117,7 @@ func (s *shim) ExecContext(ctx context.Context, query string, args []driver.Name
 }
 
 func (s *shim) QueryContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Rows, error) {
+	s.branch.noteEntry(true)
 	rows, err := s.contextConn.QueryContext(ctx, query, args)
 	if (err == nil || err == driver.ErrSkip) && s.branch.seeksWrite(query) && insertion.MatchString(query) &&
 		!conditional.MatchString(query) {

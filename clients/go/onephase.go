@@ -52,6 +52,9 @@ func (b *Block) commitDeferred(ctx, patient context.Context, names []string, o a
 			readers = append(readers, name)
 		}
 	}
+	// A reader's locks protect the writers that the block has entered after it, until those have applied the commit.
+	isReader := func(name string) bool { return slices.Contains(readers, name) }
+	o.noWait = o.noWait && !slices.ContainsFunc(b.entries.sorted(names)[:len(writers)], isReader)
 	var commit *Commit
 	var err error
 	if !hasOps && len(writers) == 1 && (o.ReadOnly || !b.idKnown.Load()) {

@@ -36,6 +36,9 @@ func (s *session) run(ctx context.Context, query string, work func() error) erro
 	}
 	return r.whileOpen(func() error {
 		s.statements++
+		if r.branch != nil {
+			r.branch.noteEntry(true)
+		}
 		if s.savepoint != nil {
 			if err := s.savepoint.before(query); err != nil {
 				return err

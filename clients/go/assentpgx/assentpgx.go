@@ -65,6 +65,7 @@ func (t blockTx) Rollback(ctx context.Context) error {
 }
 
 func (t blockTx) Exec(ctx context.Context, statements string, arguments ...any) (tag pgconn.CommandTag, err error) {
+	t.conn.noteEntry(true)
 	if t.conn.bracket.ForbidsCommit || !mayCommit.MatchString(statements) {
 		tag, err = t.Tx.Exec(ctx, statements, arguments...)
 		t.conn.wrote = t.conn.wrote || rules.ChangedRows.MatchString(tag.String())
@@ -79,6 +80,7 @@ func (t blockTx) Exec(ctx context.Context, statements string, arguments ...any) 
 }
 
 func (t blockTx) Query(ctx context.Context, query string, arguments ...any) (pgx.Rows, error) {
+	t.conn.noteEntry(true)
 	rows, err := t.Tx.Query(ctx, query, arguments...)
 	if err == nil && rules.WritingStatement.MatchString(query) {
 		t.conn.returning = rows
@@ -87,11 +89,38 @@ func (t blockTx) Query(ctx context.Context, query string, arguments ...any) (pgx
 }
 
 func (t blockTx) QueryRow(ctx context.Context, query string, arguments ...any) pgx.Row {
+	t.conn.noteEntry(true)
 	row := t.Tx.QueryRow(ctx, query, arguments...)
 	if rules.WritingStatement.MatchString(query) {
 		return writtenRow{row, t.conn}
 	}
 	return row
+}
+
+func (t blockTx) SendBatch(ctx context.Context, batch *pgx.Batch) pgx.BatchResults {
+	t.conn.noteEntry(true)
+	return t.Tx.SendBatch(ctx, batch)
+}
+
+func (t blockTx) CopyFrom(ctx context.Context, table pgx.Identifier, columns []string,
+	rows pgx.CopyFromSource) (int64, error) {
+	t.conn.noteEntry(true)
+	return t.Tx.CopyFrom(ctx, table, columns, rows)
+}
+
+func (t blockTx) Begin(ctx context.Context) (pgx.Tx, error) {
+	t.conn.noteEntry(true)
+	return t.Tx.Begin(ctx)
+}
+
+func (t blockTx) Conn() *pgx.Conn {
+	t.conn.noteEntry(false)
+	return t.Tx.Conn()
+}
+
+func (t blockTx) LargeObjects() pgx.LargeObjects {
+	t.conn.noteEntry(false)
+	return t.Tx.LargeObjects()
 }
 
 // writtenRow is the result of a statement with RETURNING.
@@ -130,7 +159,10 @@ type branchConn struct {
 	wrote     bool          // The server has reported changed rows.
 	alone     bool          // The bracket shares its round trips with BEGIN and COMMIT.
 	bracket   postgresql.Bracket
+	noteEntry func(isVisible bool)
 }
+
+func (c *branchConn) Observe(note func(isVisible bool)) { c.noteEntry = note }
 
 func (d database) Begin(ctx context.Context, branch assent.Branch, level sql.IsolationLevel) (assent.BranchConn, error) {
 	conn, err := d.Reserve(ctx, &branch, sql.TxOptions{Isolation: level}, false)
@@ -145,7 +177,7 @@ func (d database) Begin(ctx context.Context, branch assent.Branch, level sql.Iso
 
 func (d database) Reserve(ctx context.Context, branch *assent.Branch, options sql.TxOptions,
 	alone bool) (assent.BranchConn, error) {
-	c := &branchConn{options: options, alone: alone}
+	c := &branchConn{options: options, alone: alone, noteEntry: func(bool) {}}
 	if branch != nil {
 		if err := c.Adopt(branch); err != nil {
 			return nil, err

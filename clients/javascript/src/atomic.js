@@ -130,7 +130,8 @@ async function begin(unit, driver, hasCompany, { isolationLevel: level, signal }
   await unit.add(driver.database, driver.dialect, session).begin(unit.branches.get(driver.database), hasCompany, level);
   if (driver.dialect === postgresql && !session.release) unit.guard.watch(session.connection, unit.shared.onePhase);
   const { isDistant } = unit.database(driver.database);
-  return session.expose(unit.guard, { level, isDistant, patienceMs: unit.shared.transport.timeoutMs });
+  const patienceMs = unit.shared.transport.timeoutMs;
+  return session.expose(unit.guard, { database: driver.database, level, isDistant, patienceMs });
 }
 
 /**
@@ -155,6 +156,7 @@ async function beginAll(unit, drivers, options) {
     });
   }
   await completeAll(begins);
+  unit.guard.entered.length = 0; // The statements with which an ORM begins are not the block's.
   return connections;
 }
 
@@ -183,7 +185,7 @@ export async function atomic(shared, sources, block, options) {
     const result = await unlessAborted(signal, async () =>
       runIn({ scope: { unit, inside: [] } }, () => withCls(connections, async () => block(connections, unit.txn))),
     );
-    await unit.commit(signal);
+    await unit.commit(signal, Object.keys(sources));
     return result;
   } catch (error) {
     unit.guard.open = false;

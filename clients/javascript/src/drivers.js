@@ -69,7 +69,7 @@ function pgSession(client) {
     isBusy: () => client.readyForQuery === false && client._queryable !== false,
     cancel: () => cancelInPostgresql(client),
     sever: () => client.connection?.stream.destroy(),
-    expose: async (guard) => ({ handle: guard.wrap(client) }),
+    expose: async (guard, { database }) => ({ handle: guard.wrap(client, database) }),
     discard: () => void client.end().catch(() => {}),
   };
 }
@@ -88,7 +88,7 @@ function mysqlSession(connection) {
     isBusy: () => Boolean(connection.connection._command) && !connection.connection.stream.destroyed,
     cancel: () => cancelInMysql(connection.connection),
     sever: () => connection.connection.stream.destroy(new Error("the block was cancelled")),
-    expose: async (guard) => ({ handle: guard.wrap(connection) }),
+    expose: async (guard, { database }) => ({ handle: guard.wrap(connection, database) }),
     discard: () => connection.destroy(),
   };
 }
@@ -120,7 +120,7 @@ async function mariadbPoolSession(pool) {
       Object.assign(await connection.query({ sql, metaAsArray: false }), { serverStatus: connection.info.status }),
     post: (sql) => connection.query(sql), // This driver pipelines its commands.
     announce: () => undefined,
-    expose: async (guard) => ({ handle: guard.wrap(connection) }),
+    expose: async (guard, { database }) => ({ handle: guard.wrap(connection, database) }),
     cancel: () => connection.destroy(), // This driver then kills the session through another connection.
     release: () => void connection.release().catch(() => {}),
     discard: () => connection.destroy(),
@@ -156,14 +156,14 @@ async function knexSession(client, isPostgresql) {
   };
   return {
     ...session,
-    expose: (guard) =>
+    expose: (guard, { database }) =>
       new Promise((resolve, reject) => {
         let begun = false;
         const container = (/** @type {any} */ handle) =>
           begun && has(transaction, "_resolver", "_rejecter")
             ? (followTransactions(guard, handle), resolve({ handle }))
             : reject(new TypeError("this version of Knex is not supported; see the package's peer dependencies"));
-        transaction = client.transaction(container, { connection: guard.wrap(connection, !isPostgresql) });
+        transaction = client.transaction(container, { connection: guard.wrap(connection, database, !isPostgresql) });
         transaction.begin = async () => void (begun = true);
         transaction.catch(reject);
       }),

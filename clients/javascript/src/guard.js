@@ -22,9 +22,25 @@ export class Guard {
   /** @type {"wanted" | "required" | undefined} Whether a library needs the context, even with a strict client. */
   tracking;
   /** @type {string[]} The database of each inner transaction so far. */ joins = [];
+  /** @type {string[]} The databases in the order in which the block has entered them. */ entered = [];
   /** @type {Map<object, Map<string, number>>} For each connection, the number of joins before each savepoint. */
   #savepoints = new Map();
   /** @type {(() => void)[]} */ #taps = [];
+
+  /** @param {string | undefined} database */
+  enter(database) {
+    if (database !== undefined && !this.entered.includes(database)) this.entered.push(database);
+  }
+
+  /**
+   * Notes an inner transaction. Its database must commit before the enclosing ones, even if it has joined earlier.
+   * @param {string} database @param {(string | undefined)[]} enclosing
+   */
+  nest(database, enclosing) {
+    this.enter(database);
+    const rest = this.entered.splice(this.entered.indexOf(database));
+    this.entered.push(...rest.sort((a, b) => Number(enclosing.includes(b)) - Number(enclosing.includes(a))));
+  }
 
   /**
    * Fails the transaction if it returns to a savepoint after which another database has joined, because that
@@ -92,10 +108,11 @@ export class Guard {
 
   /**
    * Returns a proxy for a connection or a prepared statement.
-   * @param {any} connection @param {boolean} [returnsEmitters] Whether its methods do not return promises.
+   * @param {any} connection @param {string} [database]
+   * @param {boolean} [returnsEmitters] Whether its methods do not return promises.
    * @returns {any}
    */
-  wrap(connection, returnsEmitters = false) {
+  wrap(connection, database, returnsEmitters = false) {
     return new Proxy(connection, {
       get: (target, name) => {
         const member = target[name];
@@ -104,9 +121,10 @@ export class Guard {
         return (/** @type {any[]} */ ...args) => {
           const error = this.#refusalOf(target, name, sqlOf(args[0]));
           if (error === undefined) {
-            const result = member.apply(target, args);
             const isStatement = name === "prepare" && !returnsEmitters;
-            return isStatement ? result.then((/** @type {any} */ statement) => this.wrap(statement)) : result;
+            if (!isStatement) this.enter(database);
+            const result = member.apply(target, args);
+            return isStatement ? result.then((/** @type {any} */ statement) => this.wrap(statement, database)) : result;
           }
           const callback = args.at(-1);
           if (typeof callback === "function") return queueMicrotask(() => callback(error));

@@ -52,6 +52,7 @@ export class Unit {
   /** Whether it has failed, or has ended before its callback. The rest of the callback must not commit on its own. */
   interrupted = false;
   /** @type {Part[]} */ #readers = [];
+  /** @type {Part[]} The writers as the commit request lists them. They commit in the reverse order. */ #listed = [];
   /** @type {import("./transport.js").Delivery} */ #delivery;
   /** @type {BlockTransaction | undefined} */ #txn;
   /** @type {(() => unknown)[]} */ hooks = [];
@@ -82,7 +83,7 @@ export class Unit {
         const preference = label ? `${label}, assent-next` : "assent-next";
         const first = performance.now();
         const { next = [], ...answer } = await transport.callId(method, id, body, this.#delivery, preference);
-        for (const { database } of this.#writers.reverse()) {
+        for (const { database } of [...this.#listed].reverse()) {
           const offer = next.pop();
           if (offer) database.spares.push(database.receive(this.withinMs, offer));
         }
@@ -166,9 +167,9 @@ export class Unit {
 
   /**
    * If this fails, call fail(). In any case, call close() afterwards.
-   * @param {AbortSignal} [signal]
+   * @param {AbortSignal} [signal] @param {string[]} [given] The order of the databases that have shown no statement.
    */
-  async commit(signal) {
+  async commit(signal, given = []) {
     // A statement that the block did not await can be refused at any time.
     const check = () => {
       if (this.guard.violation) throw this.guard.violation;
@@ -179,6 +180,7 @@ export class Unit {
     if (this.#innerRunning + this.guard.unfinished > 0) throw this.guard.forbidLate();
     for (const member of this.members.values()) await member.reachCommit();
     this.ending = true;
+    for (const name of given) this.guard.enter(name);
     if (this.shared.onePhase && (this.parts.length > 1 || this.needsAssent)) await this.#findReaders();
     const writers = this.#writers;
     if (this.needsAssent || writers.length > 1) {
@@ -219,7 +221,9 @@ export class Unit {
     const { txn } = this;
     check();
     this.#hasOperations = !txn.empty;
-    for (const { branch } of writers) txn.branch(branch.branch);
+    const placeOf = (/** @type {Part} */ part) => this.guard.entered.indexOf(part.database.name);
+    this.#listed = [...writers].sort((a, b) => placeOf(a) - placeOf(b));
+    for (const { branch } of this.#listed) txn.branch(branch.branch);
     const { results } = await Transaction.prototype.commit.call(txn, id).catch((error) => {
       this.#requestError = error;
       return this.#delivery.possible ? Promise.reject(error) : withoutEffect(error);

@@ -10,6 +10,14 @@ export class Guard {
     /** @type {"wanted" | "required" | undefined} Whether a library needs the context, even with a strict client. */
     tracking: "wanted" | "required" | undefined;
     /** @type {string[]} The database of each inner transaction so far. */ joins: string[];
+    /** @type {string[]} The databases in the order in which the block has entered them. */ entered: string[];
+    /** @param {string | undefined} database */
+    enter(database: string | undefined): void;
+    /**
+     * Notes an inner transaction. Its database must commit before the enclosing ones, even if it has joined earlier.
+     * @param {string} database @param {(string | undefined)[]} enclosing
+     */
+    nest(database: string, enclosing: (string | undefined)[]): void;
     /**
      * Fails the transaction if it returns to a savepoint after which another database has joined, because that
      * database keeps its work.
@@ -34,9 +42,10 @@ export class Guard {
     unwatch(): void;
     /**
      * Returns a proxy for a connection or a prepared statement.
-     * @param {any} connection @param {boolean} [returnsEmitters] Whether its methods do not return promises.
+     * @param {any} connection @param {string} [database]
+     * @param {boolean} [returnsEmitters] Whether its methods do not return promises.
      * @returns {any}
      */
-    wrap(connection: any, returnsEmitters?: boolean | undefined): any;
+    wrap(connection: any, database?: string | undefined, returnsEmitters?: boolean | undefined): any;
     #private;
 }

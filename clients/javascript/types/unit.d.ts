@@ -61,9 +61,9 @@ export class Unit {
     runInner<T>(database: string, work: () => T | Promise<T>): Promise<T>;
     /**
      * If this fails, call fail(). In any case, call close() afterwards.
-     * @param {AbortSignal} [signal]
+     * @param {AbortSignal} [signal] @param {string[]} [given] The order of the databases that have shown no statement.
      */
-    commit(signal?: AbortSignal | undefined): Promise<void>;
+    commit(signal?: AbortSignal | undefined, given?: string[] | undefined): Promise<void>;
     /**
      * Rolls back, and sets `failure`.
      * @param {unknown} error

@@ -53,6 +53,7 @@ class Block(Operations):
         self._client = client
         self._delivery = Delivery()
         self._branches: list[OpenBranch] = []
+        self._entered: dict[str, None] = {}  # The databases that a framework has seen the block enter, in that order.
         self._readers: list[OpenBranch] = []  # These branches are not prepared, and end after the others.
         self._failure: BaseException | None = None  # The error of a one-phase commit, or of a prepare in _decide().
 
@@ -165,6 +166,14 @@ class Block(Operations):
             await self._uninterrupted(requests.finish(is_urgent=not isinstance(error, Exception)))
             raise
 
+    def _enter(self, database: str) -> None:
+        self._entered.setdefault(database)
+
+    def _sort_by_entry(self) -> None:
+        """The databases commit in the reverse of this order. One without a known entry keeps its place."""
+        seen = (open for database in self._entered for open in self._branches if open.database == database)
+        self._branches = [next(seen) if open.database in self._entered else open for open in self._branches]
+
     def _writers(self) -> list[OpenBranch]:
         return [open for open in self._branches if open not in self._readers]
 
@@ -196,6 +205,7 @@ class Block(Operations):
 
     async def _prepare_all(self, binding: bool = False) -> None:
         """Chooses between one and two phases. With `binding`, the caller relies on a prepare of every write."""
+        self._sort_by_entry()
         await self._verify_all()
         self._transport.entrance.check(self._id, self._ops, self._headers.get("Prefer", ""))
         if self._client._one_phase:

@@ -253,6 +253,12 @@ def close_committed(reference: Any) -> None:
     Connection.close(connection)
 
 
+def note_entry(connection: Connection, *_: object) -> None:
+    """A session can take a connection before it needs it, for example to set the isolation level."""
+    if (member := members.get(connection)) is not None:
+        member.txn._enter(member.branch.database)
+
+
 def note_write(connection: Connection, cursor: Any, statement: str, *_: object) -> None:
     """The guard sees the statements of blocking drivers by itself."""
     if (member := members.get(connection)) is not None and cursor.rowcount > 0 and is_write(statement):
@@ -309,6 +315,8 @@ def enlist(client: Client | AsyncClient, engines: Mapping[str, Engine | AsyncEng
     for database, engine in given.items():
         databases.setdefault(client, {})[database] = ref(engine)
         watch_reads(engine, database)
+        if not event.contains(engine, "before_cursor_execute", note_entry):
+            event.listen(engine, "before_cursor_execute", note_entry)
         if engine.dialect.is_async and not event.contains(engine, "after_cursor_execute", note_write):
             event.listen(engine, "after_cursor_execute", note_write)
         replacement = TwoPhase(client, database, within)

@@ -10,6 +10,7 @@ import { LocalSettings } from "../orm/settings.js";
 /**
  * @typedef {object} Terms
  * @property {number} patienceMs The longest wait for a transaction, stream or reserved connection that is idle.
+ * @property {string} [database] The name under which the guard notes the first statement.
  * @property {string} [level] The block's isolation level.
  * @property {boolean} [isSnapshot]
  * @property {boolean} [isDistant]
@@ -126,6 +127,7 @@ export class Turns {
     if (this.#ended) throw this.#ended;
     const control = transactionControlIn(this.session.connection, sql);
     if (control) throw this.guard.forbid(control);
+    this.guard.enter(this.database);
     this.guard.noteSavepoint(this.session.connection, sql);
     const ready = this.#settings?.before(sql, values) ?? this.session.announce?.(sql);
     if (ready) await ready;

@@ -123,7 +123,10 @@ async function join({ unit, inside }, source, orm, options, callback) {
   } else if (options.deferrable && !member.options.deferrable) {
     throw unit.guard.forbid("the option deferrable in a database that has already joined without it");
   }
-  return member.run(run, scope, inside.includes(source));
+  const isNested = inside.includes(source);
+  const enclosing = unit.owner && !isNested ? inside.map((each) => unit.members.get(each)?.database) : [];
+  unit.guard.nest(member.database, enclosing);
+  return member.run(run, scope, isNested);
 }
 
 /**

@@ -49,6 +49,7 @@ export class Link {
   attach(connection) {
     const session = sessionOn(connection, this.dialect);
     const divert = (/** @type {string} */ sql) => {
+      this.unit.guard.enter(this.database);
       if (!this.part && /START TRANSACTION;?$/.test(sql)) return this.begin(session);
       const end = /^\s*(COMMIT|ROLLBACK)[\s;]*$/i.exec(sql);
       if (end && (!this.inCallback || this.#isAlone)) return this.end(end[1].toUpperCase());

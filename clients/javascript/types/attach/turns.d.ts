@@ -56,6 +56,10 @@ export type Terms = {
      */
     patienceMs: number;
     /**
+     * The name under which the guard notes the first statement.
+     */
+    database?: string | undefined;
+    /**
      * The block's isolation level.
      */
     level?: string | undefined;

@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 import os
-from contextlib import ExitStack
-from typing import Iterable, Iterator, Mapping
+from contextlib import ExitStack, contextmanager
+from typing import Any, Iterable, Iterator, Mapping
 
 from django.db import connections, transaction
 
 from ..atomic import Atomic, block_manager
 from ..block import WITHIN_SECONDS
 from ..client import Client
+from ..drivers import OpenBranch
 from .checks import check_django
 from .config import named_aliases
 from .errors import advice_for_tests, django_errors, marked_for_rollback
@@ -51,9 +52,28 @@ def atomic(client: Client, aliases: Mapping[str, str] | None = None, /, *, id: s
     with advice_for_tests(wrappers.values()), Blocks(wrappers, "atomic", branches) as blocks:
         txn = branches.enter_context(client.atomic(blocks.drivers(), id=id, within=within))
         blocks.enter()
-        yield txn.label(label) if label else txn
+        with ExitStack() as observers:
+            for branch in txn._branches if len(wrappers) > 1 else ():
+                observers.enter_context(noting_entry(txn, branch, wrappers[branch.database]))
+            yield txn.label(label) if label else txn
         check_unmarked(wrappers.values())
         blocks.commit(decide)
+
+
+@contextmanager
+def noting_entry(txn: Atomic, branch: OpenBranch, wrapper: Wrapper) -> Iterator[None]:
+    """Django's execute_wrapper() removes the last function, which may be one that a library has added since."""
+    def note(execute: Method, *arguments: Any) -> Any:
+        txn._enter(branch.database)
+        return execute(*arguments)
+
+    branch.guard.before = lambda *_: txn._enter(branch.database)  # In psycopg, it also sees the driver's own cursors.
+    wrapper.execute_wrappers.insert(0, note)
+    try:
+        yield
+    finally:
+        wrapper.execute_wrappers.remove(note)
+        branch.guard.before = None
 
 
 def check_unmarked(wrappers: Iterable[Wrapper]) -> None:

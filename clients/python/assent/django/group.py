@@ -51,7 +51,7 @@ class Group:
 
     def __init__(self, in_test_case: bool) -> None:
         self.in_test_case = in_test_case  # All blocks are savepoints then, and nothing is sent.
-        self.members: list[Alias] = []
+        self.members: list[Alias] = []  # They commit in the reverse order, as their blocks would without Assent.
         self.frames: list[Frame] = []
         self.process = os.getpid()
 
@@ -85,8 +85,17 @@ class Group:
             self.members.append(alias)
             if self.frames:
                 self.note_company()
+        elif len(self.members) > 2:
+            self.nest(alias)
         self.frames.append(frame)
         return frame
+
+    def nest(self, alias: Alias) -> None:
+        """An alias whose earlier block has ended must commit before the aliases whose blocks now enclose it."""
+        open = {frame.alias for frame in self.frames}
+        if alias not in open:
+            place = self.members.index(alias)
+            self.members[place:] = sorted(self.members[place:], key=lambda each: each not in open)
 
     def exit(self, frame: Frame, error: BaseException | None) -> None:
         """A block that is left before a block inside it ends after that one."""
@@ -208,6 +217,8 @@ class Group:
 
     def decide_branches(self, txn: Atomic) -> None:
         wrappers = [alias.wrapper for alias in self.members]
+        for alias in self.members:
+            txn._enter(alias.database)
         if self.discarded is not None:
             with django_errors(wrappers):
                 if not run(txn._is_read_only()):

@@ -113,6 +113,9 @@ class Driver:
     def sql(self, name, statement):
         bank.execute(self.c[name], statement)
 
+    def take(self, name: str) -> None:
+        self.raw(name)
+
     def bypass(self, name, statement):
         raw = self.raw(name)
         (psycopg.Cursor if isinstance(raw, psycopg.Connection) else psycopg2.extensions.cursor)(raw).execute(statement)

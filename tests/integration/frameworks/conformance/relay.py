@@ -106,7 +106,7 @@ class Handler(BaseHTTPRequestHandler):
             self.answer(*self.commit(body))  # An earlier block, whose prepare has failed, did not wait for it.
             return
         self.server.commits.append((id, self.headers["Idempotency-Age"]))
-        self.server.branches = sum(op["op"] == "branch" for op in json.loads(body)["ops"])
+        self.server.branches = [op["name"] for op in json.loads(body)["ops"] if op["op"] == "branch"]
         fault, *rest = self.server.faults.pop(0) if self.server.faults else [""]
         if fault == "cancelled":
             forward("DELETE", self.path)
@@ -136,7 +136,7 @@ class Relay(ThreadingHTTPServer):
         self.url = f"http://127.0.0.1:{self.server_port}"
         self.faults = []  # One for each of the next commit requests.
         self.commits = []  # The id and the age of each commit request.
-        self.branches = 0  # The number of branches in the last commit request.
+        self.branches = []  # The names of the branches in the last commit request.
         self.lookups = []  # A fault for each of the next lookups of an outcome.
         self.names = ""  # The fault of all requests for names.
         self.impaired = ""  # If set, names say that the cluster is impaired, and this is a key of PREFLIGHTS.

@@ -31,17 +31,18 @@ LOG = Path(WORK, "ledger.log")
 #   strings     COMMIT in SQL
 #   statements  all transaction control in SQL
 # A driver with no-calls lacks the methods that the scenarios call. One with no-kills sends the same messages as
-# another. One with only-traits shares its code with another, and runs only the scenarios that ask for a trait. The
-# other traits name optional steps.
+# another. One with only-traits shares its code with another, and runs only the scenarios that ask for a trait. One with
+# given-order enters the databases in the order in which the adapter passes or nests them. The other traits name
+# optional steps.
 STRICT = "commit methods strings statements"
 DRIVERS = {
     "python": {
-        "psycopg+pymysql": f"{STRICT} bypass fork xa-readers one-phase-kills nested",
-        "psycopg2+MySQLdb": "commit strings statements bypass fork xa-readers",
-        "dbutils": STRICT,
+        "psycopg+pymysql": f"{STRICT} bypass fork xa-readers one-phase-kills nested given-order",
+        "psycopg2+MySQLdb": "commit strings statements bypass fork xa-readers given-order",
+        "dbutils": f"{STRICT} given-order",
         "sqlalchemy": f"{STRICT} bypass hook after xa-readers nested listen shared",
         "django": f"{STRICT} bypass fork after robust xa-readers nested listen",
-        "django-settings": f"{STRICT} fork after robust nested listen shared queried",
+        "django-settings": f"{STRICT} fork after robust nested listen shared queried given-order",
         "session+psycopg+aiomysql": "strings statements hook after xa-readers no-calls no-kills no-snapshots",
         "session+asyncpg+asyncmy": "hook after xa-readers no-calls no-kills no-snapshots",
         "psycopg-async": f"{STRICT} cancel only-postgresql nested",
@@ -52,7 +53,7 @@ DRIVERS = {
         "clients": f"{STRICT} bypass cancel",
         "knex": f"{STRICT} cancel nested",
         "typeorm": f"{STRICT} cancel hook after no-kills nested listen shared",
-        "sequelize+adopted": f"{STRICT} native after no-kills nested shared ambient",
+        "sequelize+adopted": f"{STRICT} native after no-kills nested shared ambient given-order",
     },
     "go": {"stdlib": "cancel one-phase-kills", "pq": "cancel", "pgxpool": "commit methods strings bypass cancel"},
     "java": {
@@ -73,6 +74,10 @@ PACKAGES = {"python": "id probe one-phase native quiet elsewhere schema confirma
 LOSE = {"ledger": "SELECT pg_terminate_backend(pg_backend_pid())"}
 # These steps precede the block, and need the trait of the same name.
 MODES = ["one-phase", "elsewhere", "shared", "ambient", "replica", "read-only", "queried"]
+# For each database, a statement that takes a lock without writing, and a query that returns a row if the lock is free.
+LOCKS = {name: ("SELECT n FROM trial_counter FOR UPDATE", "SELECT n FROM trial_counter FOR UPDATE SKIP LOCKED")
+         for name in DATABASES}
+LOCKS["ledger"] = "SELECT pg_advisory_xact_lock(1)::text", "SELECT 1 WHERE pg_try_advisory_xact_lock(1)"
 CHOICE = re.compile(r"\{([^{}]*\|[^{}]*)\}")
 
 relay = Relay()
@@ -94,6 +99,10 @@ def query(name, statement):
 def prepared():
     return {branch for name in DATABASES
             for branch in query(name, "SELECT gid FROM pg_prepared_xacts" if name == "ledger" else "XA RECOVER")}
+
+
+def node_of(branch: str) -> str:
+    return branch.rsplit("-", 2)[1]
 
 
 def scenarios():
@@ -164,6 +173,8 @@ class Trial:
         self.chosen, self.listens, self.late, self.is_dated = None, False, None, False
         self.id = uuid.uuid4().hex
         self.written, self.faults = set(), []
+        self.used: list[str] = []  # The database of each statement.
+        self.was_free: list[bool] = []  # Whether the lock was free at each response to a commit.
 
     def applies(self, steps):
         words = [[*step.split(), ""][:2] for step in steps]
@@ -177,6 +188,8 @@ class Trial:
 
     def expect(self, wanted, *fields):
         answer = self.answer = self.adapter.ask(*fields)
+        if fields[0] in ("sql", "nested"):
+            self.used.append(fields[1])
         if answer.split()[0] not in wanted:
             self.faults.append(f"{' '.join(fields)}: {answer}")
         return answer.split()[0]
@@ -194,7 +207,7 @@ class Trial:
             self.adapter.opened = self.driver, level, modes
         self.earlier = prepared()
         relay.began_ms, usual_step = time.time_ns() // 10**6, relay.step
-        relay.faults, relay.commits, relay.branches = [], [], 0
+        relay.faults, relay.commits, relay.branches = [], [], []
         relay.lookups, relay.names, relay.on_preflight, self.preflights = [], "", self.note_preflight, 0
         relay.impaired = next((step[9:] for step in steps if step.startswith("impaired ")), "")
         self.logged = LOG.stat().st_size
@@ -240,6 +253,24 @@ class Trial:
         if query(name, count) == before:
             self.faults.append(f"the {verb} has not committed")
 
+    def check_order(self) -> None:
+        databases = {node_of(db.branch_name(name)): name for name in self.databases}
+        found = [databases[node_of(branch)] for branch in relay.branches]
+        wanted = self.databases if "given-order" in self.traits else list(dict.fromkeys(self.used))
+        if found != wanted:
+            self.faults.append(f"the request has listed {found} instead of {wanted}")
+
+    def lock(self, name: str) -> None:
+        take, probe = LOCKS[name]
+
+        def step(moment: str, request: bytes, server: str = "gateway") -> None:
+            is_writer = server == "gateway" or (server, self.id) in self.written
+            if moment == "response" and is_writer and re.search(rb"(?<![A-Z])COMMIT\b|^PUT$", request, re.I):
+                self.was_free.append(bool(query(name, probe)))
+
+        self.step("sql", name, take)
+        relay.step = step
+
     def step(self, verb, *rest):
         match verb:
             case "needs" | "open" | "kill" | "down" | "snapshot" | "distant" | "in-prepare" | "impaired" | "refusable":
@@ -259,6 +290,13 @@ class Trial:
                 for name in self.databases:
                     txn.sql(name, f"INSERT INTO trial VALUES ('other-{rest[0]}')")
                 txn.commit()
+            case "ordered":
+                self.check_order()
+            case "lock":
+                self.lock(*rest)
+            case "held":
+                if not self.was_free or any(self.was_free):
+                    self.faults.append(f"at the responses to commits, the lock was free: {self.was_free}")
             case "sees":
                 self.sees(*rest)
             case "ends":
@@ -310,7 +348,7 @@ class Trial:
     def observe(self, what):
         match what:
             case "branches":
-                return str(relay.branches) if relay.commits else "none"
+                return str(len(relay.branches)) if relay.commits else "none"
             case "points":
                 return str(relay.points)
             case "preflights":
@@ -477,7 +515,7 @@ def main(language, *command):
             if driver != "clients":  # They send the same messages as pools.
                 deadly += [(driver, name, traits, steps) for steps in variants
                            if "kill" in steps and Trial(adapter, driver, traits).applies(steps)]
-            trials = [(Trial(tapped if "distant" in steps else adapter, driver, traits), steps)
+            trials = [(Trial(tapped if {"distant", "held"} & set(steps) else adapter, driver, traits), steps)
                       for steps in variants if "kill" not in steps]
             if results := [(steps, trial.run(steps)) for trial, steps in trials if trial.applies(steps)]:
                 report(driver, name, [f"{faults} in {steps}" for steps, faults in results if faults])

@@ -105,6 +105,8 @@ func (a *app) follow(ctx context.Context, cancel func(), b *assent.Block) (err e
 			err = <-inGoroutine(func() error {
 				return a.libraries[fields[1]].execInTransaction(context.Background(), fields[2])
 			})
+		case "take":
+			b.Conn(fields[1])
 		case "bypass":
 			_, err = assentpgx.Tx(b, fields[1]).Conn().Exec(ctx, fields[2])
 		case "call":

@@ -144,6 +144,7 @@ public record Adapter(boolean isAfter) implements Synchronization {
             case "after" -> manager.registerInterposedSynchronization(new Adapter(true));
             case "commit" -> bank.sources.get(name).getConnection().commit();
             case "rollback" -> bank.sources.get(name).getConnection().rollback();
+            case "take" -> bank.sources.get(name).getConnection().close();
             case "ping" -> bank.sources.get(name).getConnection().isValid(0);
             case "bypass" -> ((Connection) bank.sources.get(name).getConnection().unwrap(PGConnection.class))
                     .createStatement().execute(text);

@@ -92,6 +92,24 @@ final class OnePhaseChecks {
         postgresql();
         mariadb();
         resources();
+        withoutWaiting();
+    }
+
+    private void withoutWaiting() {
+        check("a commit waits for the databases in any case if a reader precedes a writer", () -> {
+            manager.setWaitForDatabases(false);
+            for (boolean readsFirst : List.of(false, true)) {
+                id = Bank.newId();
+                manager.begin();
+                bank.sql(readsFirst ? "ledger" : "shop", "SELECT 1");
+                write("shop");
+                bank.sql("ledger", "SELECT pg_advisory_xact_lock(1)");
+                manager.operations().put("dc1/unused", "");
+                manager.commit();
+                Checks.equal(relay.lastRequest.contains("\"nowait\":true"), !readsFirst);
+                Checks.eventually(() -> Bank.prepared().isEmpty());
+            }
+        });
     }
 
     private void alone(String name) {

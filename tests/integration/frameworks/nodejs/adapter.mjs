@@ -36,6 +36,7 @@ async function block(controller, connections, txn) {
       subscribe(connections[name], "afterTransactionCommit", () => heard.push("commit"));
       subscribe(connections[name], "afterTransactionRollback", () => heard.push("rollback"));
     },
+    take: (name) => connections[name],
     bypass: (name, statement) => sql(sources[name], statement),
     // A client of node-postgres has no such methods, so applications send the statement.
     call: (name, method) => (method in connections[name] ? connections[name][method]() : steps.sql(name, method)),

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { AsyncResource } from "node:async_hooks";
 import { randomUUID } from "node:crypto";
-import { after, test } from "node:test";
+import { after, mock, test } from "node:test";
 
 import { Client } from "assent-client";
 import { Sequelize } from "sequelize";
@@ -43,6 +43,21 @@ testWith(ORMS, "a context that a library restores is honoured", async ({ ledger,
   });
   await assert.rejects(transfer, failure);
   assert.deepEqual(await placesOf(id), []);
+});
+
+testWith(ORMS, "a database that joins again commits before the enclosing ones", async (sources, id, db) => {
+  const { ledger, shop, depot } = sources;
+  const nodeOf = (branch) => branch.split("-")[2];
+  const fetch = mock.method(globalThis, "fetch");
+  const work = async (outer) => {
+    await depot.transaction((handle) => save(handle, id));
+    await shop.transaction((handle) => depot.transaction(async () => {}).then(() => save(handle, id)));
+    await save(outer, id);
+  };
+  await ledger.transaction(work).finally(() => fetch.mock.restore());
+  const { body } = fetch.mock.calls.map((call) => call.arguments[1]).find(({ method }) => method === "PUT");
+  const wanted = await Promise.all(NAMES.map((name) => db.branchName(name)));
+  assert.deepEqual(JSON.parse(body).ops.map(({ name }) => nodeOf(name)), wanted.map(nodeOf));
 });
 
 testWith(["sequelize"], "timers, ticks and microtasks carry no context", async ({ ledger, shop }, id) => {

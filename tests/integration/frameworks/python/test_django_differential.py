@@ -2,16 +2,21 @@
 
 import itertools
 import random
-from contextlib import ExitStack, nullcontext, suppress
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, closing, contextmanager, nullcontext, suppress
 from functools import partial
+from typing import Iterator
 from unittest import mock
 
 import assent.django
-from bank import DATABASES, Case, execute, insert, prepared, rows, seeds
+import psycopg
+import pymysql
+from bank import DATABASES, WORK, Case, execute, insert, observer, prepared, rows, seeds
 from django.db import Error, connections, transaction
 from django_observers import Cache, Item, logged_calls, sql
 
 VIOLATE = "INSERT INTO trial_deferred VALUES (1), (1)"
+THREADS, INCREMENTS = 3, 4
 
 
 class Failure(Exception):
@@ -200,6 +205,41 @@ class InSeveralDatabases(Program):
             getattr(connections[alias].connection, self.dice.choice(["commit", "rollback"]))()
 
 
+@contextmanager
+def slow_commits(name: str) -> Iterator[None]:
+    """Each commit in this database takes 20 ms longer, so a lock that is released too early loses a write."""
+    if name == "ledger":
+        root = psycopg.connect(host=f"{WORK}/ledger", user="root", dbname="bank", autocommit=True)
+        statements = ["ALTER SYSTEM SET commit_siblings = {}", "ALTER SYSTEM SET commit_delay = {}",
+                      "SELECT pg_reload_conf()"]
+        values = [0, 20000, None]
+    else:
+        root = pymysql.connect(unix_socket=f"{WORK}/{name}/socket", user="root")
+        statements = ["SET GLOBAL binlog_commit_wait_count = {}", "SET GLOBAL binlog_commit_wait_usec = {}"]
+        values = [100, 20000]
+    with closing(root):
+        try:
+            for statement, value in zip(statements, values, strict=True):
+                execute(root, statement.format(value))
+            yield
+        finally:
+            for statement in statements:
+                execute(root, statement.format("DEFAULT"))
+
+
+def increment(outer: str, inner: str, account: str, writes_outer: bool) -> None:
+    """The first statement is in the inner alias, so only the nesting shows which database must commit first."""
+    where = f"WHERE name = '{account}'"
+    with closing(connections[outer]), closing(connections[inner]):
+        for _ in range(INCREMENTS):
+            with transaction.atomic(outer), transaction.atomic(inner):
+                execute(connections[inner], "SELECT 1")
+                execute(connections[outer], f"UPDATE account SET balance = balance + 1 {where}" if writes_outer
+                        else f"SELECT balance FROM account {where} FOR UPDATE")
+                (balance,), = execute(connections[inner], f"SELECT balance FROM account {where}")
+                execute(connections[inner], f"UPDATE account SET balance = {balance + 1} {where}")
+
+
 @mock.patch("django.db.backends.base.base.logger", mock.Mock())
 @mock.patch("psycopg.transaction.logger", mock.Mock())
 class Differential(Case):
@@ -221,6 +261,35 @@ class Differential(Case):
                 self.assertEqual(found[:2], (assent.Mixed, stored), f"seed {seed}")
             else:
                 self.assertEqual(found, (error, stored, log), f"seed {seed}")
+
+    def count_concurrently(self, prefix: str, outer: str, inner: str, writes_outer: bool) -> int:
+        account = self.fresh()
+        for name in outer, inner:
+            execute(observer(name), f"INSERT INTO account VALUES ('{account}', 0)")
+            self.addCleanup(execute, observer(name), f"DELETE FROM account WHERE name = '{account}'")
+        with ThreadPoolExecutor(THREADS) as pool:
+            list(pool.map(lambda _: increment(prefix + outer, prefix + inner, account, writes_outer), range(THREADS)))
+        return execute(observer(inner), f"SELECT balance FROM account WHERE name = '{account}'")[0][0]
+
+    def test_a_lock_in_the_outer_database_protects_the_inner_one_as_it_does_without_assent(self) -> None:
+        for outer, inner in ("ledger", "shop"), ("shop", "ledger"):
+            for writes_outer in True, False:
+                with self.subTest(outer=outer, writes_outer=writes_outer), slow_commits(inner):
+                    counts = [self.count_concurrently(prefix, outer, inner, writes_outer) for prefix in ("plain-", "")]
+                    self.assertEqual(counts, [THREADS * INCREMENTS] * 2)
+
+    def test_an_alias_that_has_joined_earlier_commits_before_one_that_encloses_it_later(self) -> None:
+        if "depot" not in DATABASES:
+            self.skipTest("it needs MySQL")
+        with transaction.atomic("ledger"):
+            txn = assent.django.current()
+            with transaction.atomic("depot"):
+                sql("depot", insert(self.fresh()))
+            with transaction.atomic("shop"), transaction.atomic("depot"):
+                pass
+            with transaction.atomic("shop"):
+                sql("shop", insert(self.id_))
+        self.assertEqual([branch.database for branch in txn._branches], ["ledger", "shop", "depot"])
 
     def test_in_several_databases_the_answer_the_hooks_and_a_cache_match_the_tables(self):
         for seed in seeds(60):

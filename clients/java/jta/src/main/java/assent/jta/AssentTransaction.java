@@ -279,6 +279,11 @@ final class AssentTransaction implements Transaction {
         }
     }
 
+    /** A framework may obtain a connection long before its first statement, so that does not count as an entry. */
+    void enter(DatabaseBranch branch) {
+        databases.enter(branch);
+    }
+
     private Connection handle(DatabaseBranch branch) {
         Connection handle = new Handle(branch.source, branch, branch.connection).proxy;
         return localTransactions == null ? handle : new DirectConnection(branch, handle).proxy;

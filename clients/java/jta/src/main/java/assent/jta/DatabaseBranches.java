@@ -23,11 +23,17 @@ final class DatabaseBranches {
     final List<DatabaseBranch> all = new CopyOnWriteArrayList<>();
     final List<DatabaseBranch> writers = new ArrayList<>();
     private final List<DatabaseBranch> readers = new ArrayList<>();
+    private final CopyOnWriteArrayList<DatabaseBranch> entered = new CopyOnWriteArrayList<>();
     private final CompletableFuture<SQLException> rejection = new CompletableFuture<>();
     private final AssentTransaction transaction;
 
     DatabaseBranches(AssentTransaction transaction) {
         this.transaction = transaction;
+    }
+
+    /** The databases commit in the reverse order of their first calls of this method. */
+    void enter(DatabaseBranch branch) {
+        entered.addIfAbsent(branch);
     }
 
     /** If one writer can commit by itself and all other branches have only read, the last one need not be asked. */
@@ -95,16 +101,19 @@ final class DatabaseBranches {
         if (!hasOperations && writers.isEmpty()) {
             return true;
         }
-        writers.forEach(branch -> operations.branch(branch.name()));
+        all.forEach(this::enter);
+        List<DatabaseBranch> listed = entered.stream().filter(writers::contains).toList();
+        listed.forEach(branch -> operations.branch(branch.name()));
         if (!hasOperations && generatedId && !operations.hasChosenCombining() && manager.combines
                 && writers.stream().allMatch(DatabaseBranch::isNear)) {
             operations.combine(true);
         }
-        if (!manager.waitsForDatabases) {
+        // A reader's locks protect the writers that were entered after it, until those have applied the commit.
+        if (!manager.waitsForDatabases && entered.stream().limit(writers.size()).noneMatch(readers::contains)) {
             operations.noWait();
         }
         writers.forEach(DatabaseBranch::handOver);
-        List<Blocks.Name> names = writers.stream().map(branch -> branch.supplied).toList();
+        List<Blocks.Name> names = listed.stream().map(branch -> branch.supplied).toList();
         if (writers.stream().anyMatch(DatabaseBranch::isOverlapped)) {
             return awaitOverlapped(id, manager.client.blocks().commitInBackground(id, operations, names), hasOperations);
         }

@@ -146,6 +146,9 @@ final class Handle {
                     || command != null && TransactionControl.needsWatch(command)) {
                 branch.watch();
             }
+            if (name.startsWith("execute") || name.equals("unwrap")) { // The driver's own objects hide their statements.
+                branch.transaction.enter(branch);
+            }
             return branch.use(target instanceof Statement statement ? statement : null, () -> {
                 if (name.equals("getAutoCommit") || name.equals("setAutoCommit")) {
                     return false; // The driver may still be in auto-commit mode, which XA START has suspended.
