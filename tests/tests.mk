@@ -92,7 +92,7 @@ PLANTED_SIM := $(BUILD)/planted/sim
 PLANTED     := $(patsubst %.c,$(BUILD)/planted/%.o,$(call files,participant/database/adapter,*.c) \
                  $(addprefix coordinator/core/,applied.c names.c acceptor.c recovery.c leader.c map/owners.c map/order.c map/wanted.c) \
                  $(addprefix clients/c/,group/combiner.c point/requester.c request/order.c) \
-                 participant/core/point.c lib/cluster/verdict.c lib/base/mutant.c)
+                 participant/core/point.c lib/cluster/verdict.c lib/protocol/sql/deadlock.c lib/base/mutant.c)
 PLANTED_OWN := tests/sim/mutant_choice.o tests/sim/databases/points.o tools/gateway/ids/machine.o tools/gateway/ids/inquiry.o
 $(BUILD)/planted/%.o: ALL_CFLAGS += -DASSENT_MUTANTS
 $(BUILD)/planted/%.o: %.c ALWAYS | can-build

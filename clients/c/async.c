@@ -212,6 +212,16 @@ assent_status admin_finished_uv(assent *db, const char *participant, const assen
     return read_uv(db, &options, false, &op, cb, arg);
 }
 
+assent_status admin_waits_uv(assent *db, const char *database, struct bytes report,
+                             uint32_t timeout_ms, assent_list_cb cb, void *arg)
+{
+    const assent_read_options options = {
+        .level = ASSENT_EVENTUAL, .where = database, .timeout_ms = timeout_ms};
+    const struct sql_key key = sql_key_of(database);
+    const struct op op = {.kind = OP_WAITS, .key = bytes_of_text(key.text), .value = report};
+    return read_uv(db, &options, false, &op, cb, arg);
+}
+
 assent_status assent_get_uv(assent *db, const char *where, const void *key, size_t key_len,
                             assent_list_cb cb, void *arg)
 {

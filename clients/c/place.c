@@ -43,7 +43,7 @@ static assent_status place_at(const struct view *v, const struct op *op, const c
                          where == NULL ? "" : where);
     config->replicas = 1;
     config->not_full = 0;
-    config->of_owner = (op->kind == OP_FINISHED || op->kind == OP_POINT) &&
+    config->of_owner = (op->kind == OP_FINISHED || op->kind == OP_POINT || op->kind == OP_WAITS) &&
                        map_candidate(v->map, node->id) != NULL;
     config->replica[0] = config->of_owner ? view_owner(v, node)->id : node->id;
     snprintf(config->where, sizeof config->where, "%s", where);

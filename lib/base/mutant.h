@@ -568,10 +568,21 @@
     X(ORDER_ASKS_ONCE, "a commit waits for the limit if its question or the answer is lost") \
     X(ORDER_ASKS_FORMER_OWNER, "the question goes to the participant that has voted")
 
+/* These concern deadlocks between databases. */
+#define DEADLOCK_MUTANT_MAP(X) \
+    X(DEADLOCK_SESSION_NOT_PROVEN, "a session counts as a block's after that block has ended") \
+    X(DEADLOCK_WAITS_CONFUSED, "two successive waits for one holder count as one") \
+    X(DEADLOCK_NOT_CONFIRMED, "waits that have never existed together count as a cycle") \
+    X(DEADLOCK_ANY_VICTIM, "an older block of a cycle is cancelled") \
+    X(DEADLOCK_IN_ONE_DATABASE, "a cycle that the server can see has a second victim") \
+    X(DEADLOCK_IGNORES_QUEUES, "a wait behind another waiting session is not seen") \
+    X(DEADLOCK_IGNORES_BRANCHES, "a wait for a prepared branch is not seen") \
+    X(DEADLOCK_GUESSES_BRANCH, "an unnamed prepared transaction counts as any of those listed")
+
 /* `sim --databases` must find all of these. */
 #define DATABASE_SEED_MUTANT_MAP(X) \
     DATABASE_MUTANT_MAP(X) SERVICE_MUTANT_MAP(X) GROUP_MUTANT_MAP(X) POINT_MUTANT_MAP(X) \
-    REPLACEMENT_MUTANT_MAP(X) ID_MUTANT_MAP(X) ORDER_MUTANT_MAP(X)
+    REPLACEMENT_MUTANT_MAP(X) ID_MUTANT_MAP(X) ORDER_MUTANT_MAP(X) DEADLOCK_MUTANT_MAP(X)
 /* clang-format on */
 
 enum mutant {

@@ -79,6 +79,7 @@ static uint32_t op_fields(enum op_kind kind)
     case OP_ABANDON:
     case OP_UNCONFIRMED:
     case OP_POINT:
+    case OP_WAITS:
         return 1;
     case OP_CHECK_RANGE:
     case OP_READ_CONFLICTS:
@@ -139,6 +140,7 @@ static void op_pack(struct pack *p, const struct op *op)
     case OP_ABANDON:
     case OP_UNCONFIRMED:
     case OP_POINT:
+    case OP_WAITS:
         pack_bin(p, op->value);
         break;
     case OP_CHECK_VERSION:
@@ -248,6 +250,7 @@ static void op_unpack(struct unpack *list, struct op *op)
     case OP_ABANDON:
     case OP_UNCONFIRMED:
     case OP_POINT:
+    case OP_WAITS:
         op->value = unpack_bin(&u, 0, VALUE_BYTES_MAX, "value");
         break;
     case OP_CHECK_VERSION:

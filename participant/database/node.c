@@ -13,7 +13,7 @@ struct database_node {
     uint32_t branch_timeout_ms; /* as in force at the start */
     struct adapter *adapter;
     struct recorder *recorder;
-    uint64_t now_us, sample_us; /* The second is 0 unless a call of sample() is pending. */
+    uint64_t now_us, sample_us; /* The second is 0 unless a call of statements() is pending. */
     bool stopped;               /* The core refuses new transactions. */
 };
 
@@ -61,10 +61,16 @@ const struct txid *backend_txid_of(const struct sql_name *name)
     return adapter_txid_of(node->adapter, name);
 }
 
+static bool next_wait(size_t *index, struct activity *out)
+{
+    return adapter_next_wait(node->adapter, index, out);
+}
+
 static void report_to(void *arg, struct recorder *recorder)
 {
     enter(arg);
     node->recorder = recorder;
+    recorder_add_waits(recorder, next_wait);
     node->participant.report_to(arg, recorder);
 }
 
@@ -104,7 +110,7 @@ static void report_submitted(struct job *job)
         report_job(job, STAGE_COMMIT);
     if (node->backend->connections.dialect == SQL_SERVICE)
         job->call.parent = recorder_traceparent(node->recorder, &job->call.txid);
-    if (job->kind == JOB_RUN && node->sample_us == 0 && node->backend->sample != NULL)
+    if (job->kind == JOB_RUN && node->sample_us == 0 && node->backend->statements != NULL)
         node->sample_us = node->now_us + BACKEND_SAMPLE_US;
 }
 
@@ -170,7 +176,8 @@ static assent_status node_open(void *arg, const struct node_start *start, uint32
                                     .floor = start->recovered.watermark,
                                     .txid_skew_ms = start->cluster->txid_skew_ms,
                                     .connections = start->self->database.connections,
-                                    .standby = cluster_is_standby(start->self)};
+                                    .standby = cluster_is_standby(start->self),
+                                    .tries_sample = node->backend->statements != NULL};
     memcpy(config.cluster, start->cluster->id, sizeof config.cluster);
     node->adapter = adapter_new(&config, &host);
     node->branch_timeout_ms = start->self->database.branch_timeout_ms;
@@ -189,8 +196,12 @@ static void step(void *arg, const struct event *event, struct effects *effects)
     enter(arg);
     node->now_us = event->now_us;
     adapter_step(node->adapter, event, effects);
-    if (node->sample_us != 0 && node->now_us >= node->sample_us)
-        node->sample_us = node->backend->sample() ? node->now_us + BACKEND_SAMPLE_US : 0;
+    if (node->sample_us == 0 || node->now_us < node->sample_us)
+        return;
+    const enum statements statements = node->backend->statements();
+    node->sample_us = statements == STATEMENTS_NONE ? 0 : node->now_us + BACKEND_SAMPLE_US;
+    if (statements == STATEMENTS_SLOW)
+        adapter_sample(node->adapter);
 }
 
 static uint64_t deadline(void *arg)

@@ -8,6 +8,9 @@
 
 #define BACKEND_SAMPLE_US 50000u
 
+/* The state of the RUN jobs. Slow ones may be waiting for a lock. */
+enum statements { STATEMENTS_NONE, STATEMENTS_QUICK, STATEMENTS_SLOW };
+
 /* Carries out the adapter's jobs. */
 struct backend {
     const char *program, *summary;
@@ -19,8 +22,8 @@ struct backend {
     bool (*is_payload)(struct bytes payload);
     struct drain_order (*drain)(void);
     void (*move)(void);
-    /* After a RUN, it is called every BACKEND_SAMPLE_US until it returns false. It may be NULL. */
-    bool (*sample)(void);
+    /* After a RUN, it is called every BACKEND_SAMPLE_US until there are none. It may be NULL. */
+    enum statements (*statements)(void);
     /* Unless it is NULL, it gets the adapter's warnings in place of the log. */
     void (*warn)(const char *event, const char *sentence);
     void *arg;

@@ -136,7 +136,7 @@ struct server {
     void (*settle)(struct connection *c, struct job *job);
     /* Lists the prepared transactions, checks the witnesses, and deletes rows of the journal. */
     void (*scan)(struct connection *c, struct job *job);
-    /* Calls sampler_found() for each session that waits for a lock. */
+    /* Carries out a JOB_SAMPLE. */
     void (*lock_waits)(struct connection *c, struct job *job);
 };
 

@@ -8,9 +8,12 @@
 #include "participant/database/node.h"
 #include "participant/database/sampler.h"
 
+/* A statement that has been running for this long is worth a sample of the lock waits. */
+#define SLOW_US 100000u
+
 static const struct server *driver;
 static struct pool *pool;
-static struct sampler sampler;
+static uint64_t sampled_us; /* When the last JOB_SAMPLE was submitted. */
 static const struct cluster_node *own_entry;
 
 static struct setup setup_of(const struct cluster_node *self, const char *data_dir)
@@ -77,27 +80,30 @@ static void flush_pool(void)
 static void disconnect_pool(void)
 {
     pool_free(pool);
-    job_free(sampler.job);
     pool = NULL;
 }
 
 static void submit(struct job *job)
 {
+    if (job->kind == JOB_SAMPLE)
+        sampled_us = clock_now_us();
     pool_submit(pool, job);
 }
 
 static struct job *done(void)
 {
     struct job *job = pool_done(pool);
-    if (job == NULL || job != sampler.job)
-        return job;
-    sampler_done(&sampler, pool);
-    return pool_done(pool);
+    if (job != NULL && job->kind == JOB_SAMPLE)
+        sampler_done(job, pool, sampled_us);
+    return job;
 }
 
-static bool sample(void)
+static enum statements statements(void)
 {
-    return sampler_tick(&sampler, pool);
+    uint32_t i = 0;
+    if (pool_next_running(pool, clock_now_us() - SLOW_US, &i) != NULL)
+        return STATEMENTS_SLOW;
+    return pool_has_statements(pool) ? STATEMENTS_QUICK : STATEMENTS_NONE;
 }
 
 static void cut(struct job *job)
@@ -130,7 +136,7 @@ int server_main(const struct server *server, int argc, char **argv)
                                     .submit = submit,
                                     .done = done,
                                     .cut = cut,
-                                    .sample = sample,
+                                    .statements = statements,
                                     .drain = drain,
                                     .move = move};
     driver = server;

@@ -14,6 +14,7 @@
 struct gateway_counts {
     uint64_t answers[GATEWAY_CODES]; /* by HTTP status, since the start */
     uint64_t overloads[BOTTLENECK_KINDS];
+    uint64_t deadlocks; /* The reports of blocks that were answered with a deadlock. */
     uint32_t watchers;
     size_t unsent_bytes; /* of all streams */
     size_t answer_bytes; /* of all other responses that are being built or sent */

@@ -1,6 +1,7 @@
 #include "tools/gateway/routes.h"
 
 #include "lib/base/version.h"
+#include "tools/gateway/api/block_reports.h"
 #include "tools/gateway/api/branches.h"
 #include "tools/gateway/monitor/health.h"
 #include "tools/gateway/api/keys.h"
@@ -42,6 +43,7 @@ static const struct route routes[] = {
      keys_get, 0, SCOPE_READ},
     {"GET", "/v1/watch", "key prefix start end since", watchers_add, ROUTE_UNTIL_STOP, SCOPE_READ},
     {"POST", "/v1/branches/{database}", "count timeout within", branches_name, 0, SCOPE_WRITE},
+    {"POST", "/v1/blocks", "", block_reports_post, ROUTE_BODY, SCOPE_WRITE},
     {"POST", "/v1/preflight", "timeout", preflight_post, ROUTE_BODY, SCOPE_WRITE},
     {"POST", "/v1/points", "databases limit timeout", points_begin, 0, SCOPE_WRITE},
     {"DELETE", "/v1/points/{point}", "timeout", points_end, 0, SCOPE_WRITE},

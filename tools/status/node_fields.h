@@ -24,6 +24,8 @@
     X(database_draining)                                                                           \
     X(database_failed_holds)                                                                       \
     X(database_held_us)                                                                            \
+    X(database_lock_wait_ms)                                                                       \
+    X(database_lock_waits)                                                                         \
     X(database_oldest_ms)                                                                          \
     X(database_order_timeouts)                                                                     \
     X(database_own_prepared)                                                                       \
@@ -109,6 +111,7 @@
     X(abandoned_writes)                                                                            \
     X(change_refused)                                                                              \
     X(coordinator_addresses)                                                                       \
+    X(database_waits_obstacle)                                                                     \
     X(first_placement)                                                                             \
     X(in_doubt_oldest)                                                                             \
     X(standby_obstacle)                                                                            \

@@ -65,6 +65,15 @@ void recorder_blocked(struct recorder *r, const struct txid *txid, struct bytes 
     set_blocker(r, x, &b);
 }
 
+void blocker_set_session(struct blocker *b, const char *session)
+{
+    const size_t size = strnlen(session, BLOCKER_SESSION_BYTES);
+    memmove(b->session, session, size);
+    for (size_t at = 0, len; at < size; at += MAX(len, 1))
+        if ((len = text_shown(bytes_of(b->session + at, size - at))) == 0)
+            b->session[at] = '?';
+}
+
 void recorder_sampled(struct recorder *r, const struct txid *txid, const char *session,
                       const struct txid *holder)
 {
@@ -77,11 +86,7 @@ void recorder_sampled(struct recorder *r, const struct txid *txid, const char *s
         entry_enter(r, x, STAGE_WORK);
         return;
     }
-    const size_t size = strnlen(session, BLOCKER_SESSION_BYTES);
-    memcpy(b.session, session, size);
-    for (size_t at = 0, len; at < size; at += MAX(len, 1))
-        if ((len = text_shown(bytes_of(b.session + at, size - at))) == 0)
-            b.session[at] = '?';
+    blocker_set_session(&b, session);
     if (holder != NULL)
         b.txid = *holder;
     set_blocker(r, x, &b);

@@ -46,6 +46,7 @@ struct recorder {
     struct entries list[KEPT_LISTS], spare;
     uint32_t length[KEPT_LISTS];
     struct limiter slow_log;
+    bool (*next_wait)(size_t *index, struct activity *out); /* It can be NULL. */
     struct votes_window votes[][2]; /* A coordinator has them for each node id. */
 };
 
@@ -73,6 +74,8 @@ uint32_t entry_spent_us(const struct recorder *r, const struct entry *x, enum st
 struct blocker blocker_of(const struct recorder *r, const struct entry *x);
 /* Makes the party for which the entry has waited longest its blocker. */
 void blocker_keep_longest(const struct recorder *r, struct entry *x);
+/* Copies a description from a server into b->session, in a form that is safe to display. */
+void blocker_set_session(struct blocker *b, const char *session);
 bool blocker_is_visible(const struct recorder *r, const struct blocker *b, const char *client);
 /* Appends the other party to the message of an abort, if the entry's client may see it. */
 void blocker_amend_vote(const struct recorder *r, const struct entry *x, struct msg_vote *vote);

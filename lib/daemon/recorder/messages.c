@@ -14,27 +14,22 @@ struct answer {
     struct writer body;
 };
 
-static bool owns(const struct answer *to, const struct entry *x)
+static bool owns(const struct answer *to, const struct activity *a)
 {
     const struct requester by = {recorder_cluster(to->recorder), to->recorder->driver->self,
                                  to->client};
-    return strcmp(x->activity.client.text, to->client) == 0 ||
+    return strcmp(a->client.text, to->client) == 0 ||
            rights_disclose(&by, DISCLOSE_FOREIGN_CONTEXT, NULL);
 }
 
-static void add_transaction(struct answer *to, const struct entry *x)
+static void add_activity(struct answer *to, const struct activity *activity)
 {
-    if (x == NULL || !x->begun)
-        return;
-    struct activity_item item = {.kind = ITEM_TRANSACTION, .transaction = x->activity};
+    struct activity_item item = {.kind = ITEM_TRANSACTION, .transaction = *activity};
     struct activity *a = &item.transaction;
-    if (a->stage != STAGE_OVER)
-        a->spent_us[a->stage] = entry_spent_us(to->recorder, x, a->stage);
-    a->blocker = blocker_of(to->recorder, x);
     if (a->blocker.kind != BLOCKER_NONE &&
         !blocker_is_visible(to->recorder, &a->blocker, to->client))
         a->blocker.kind = BLOCKER_HIDDEN;
-    if (!owns(to, x)) {
+    if (!owns(to, a)) {
         *a->context.label = '\0';
         a->context.parent = (struct traceparent){0};
         a->context.id_hash = 0;
@@ -42,12 +37,23 @@ static void add_transaction(struct answer *to, const struct entry *x)
     activity_item_write(&to->body, &item);
 }
 
+static void add_transaction(struct answer *to, const struct entry *x)
+{
+    if (x == NULL || !x->begun)
+        return;
+    struct activity a = x->activity;
+    if (a.stage != STAGE_OVER)
+        a.spent_us[a.stage] = entry_spent_us(to->recorder, x, a.stage);
+    a.blocker = blocker_of(to->recorder, x);
+    add_activity(to, &a);
+}
+
 static const struct entry *latest_with_id(const struct answer *to, uint64_t id_hash)
 {
     const struct entry *x, *latest = NULL;
     for (int i = 0; i < KEPT_LISTS; i++)
         TAILQ_FOREACH (x, &to->recorder->list[i], link)
-            if (x->activity.context.id_hash == id_hash && owns(to, x) &&
+            if (x->activity.context.id_hash == id_hash && owns(to, &x->activity) &&
                 (latest == NULL || x->began_us > latest->began_us))
                 latest = x;
     return latest;
@@ -66,6 +72,16 @@ static void add_waiting(struct answer *to)
             break;
         add_transaction(to, x);
     }
+    struct activity a;
+    for (size_t index = 0; r->next_wait != NULL && index < TOP_ITEMS && r->next_wait(&index, &a);) {
+        blocker_set_session(&a.blocker, a.blocker.session);
+        add_activity(to, &a);
+    }
+}
+
+void recorder_add_waits(struct recorder *r, bool (*next)(size_t *index, struct activity *out))
+{
+    r->next_wait = next;
 }
 
 /* The conflicts on one key. */

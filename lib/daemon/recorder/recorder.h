@@ -38,6 +38,9 @@ void recorder_blocked(struct recorder *r, const struct txid *txid, struct bytes 
  * that blocks it, and is NULL if none does. `holder` is that session's transaction, or NULL. */
 void recorder_sampled(struct recorder *r, const struct txid *txid, const char *session,
                       const struct txid *holder);
+/* Makes the recorder also list the waits that next() describes, of which it has no records. That
+ * function returns false after the last one, and its index begins at 0. */
+void recorder_add_waits(struct recorder *r, bool (*next)(size_t *index, struct activity *out));
 /* Returns the transaction's place in a trace, or zeros. */
 struct traceparent recorder_traceparent(const struct recorder *r, const struct txid *txid);
 /* Lends the label of the transaction until the next call, or returns "". */

@@ -1,6 +1,7 @@
 #include "lib/protocol/activity/activity.h"
 
 #include "lib/base/text.h"
+#include "lib/protocol/sql/waits.h"
 
 const char *stage_name(enum stage stage, bool service)
 {
@@ -70,11 +71,12 @@ void blocker_write_holder(struct writer *text, const struct blocker *b)
                                                   : "an unknown holder");
         return;
     }
-    writer_format(text, "transaction %s (", txid_text(&b->txid, txid));
+    const bool is_block = waits_is_block(&b->txid);
+    writer_format(text, "%s %s (", is_block ? "block" : "transaction", txid_text(&b->txid, txid));
     if (*b->client.text != '\0')
         writer_format(text, "client %s, ", b->client.text);
-    writer_format(text, "%u ms old%s", b->age_ms, *b->label != '\0' ? ", label " : "");
+    writer_format(text, "%u %s old%s", is_block ? b->age_ms / 1000 : b->age_ms, is_block ? "s" : "ms", *b->label != '\0' ? ", label " : "");
     if (*b->label != '\0')
         write_quoted(text, bytes_of_text(b->label));
-    writer_u8(text, ')');
+    writer_format(text, "%s%s)", is_block ? "; " : "", is_block ? b->session : "");
 }

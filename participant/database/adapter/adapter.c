@@ -11,6 +11,7 @@
 #include "participant/database/adapter/protocol/lifecycle.h"
 #include "participant/database/adapter/protocol/second_phase.h"
 #include "participant/database/adapter/protocol/service.h"
+#include "participant/database/adapter/protocol/wait_graph.h"
 #include "participant/database/adapter/queues/breaker.h"
 #include "participant/database/adapter/queues/commit_order.h"
 #include "participant/database/adapter/queues/row_queue.h"
@@ -95,7 +96,7 @@ bool adapter_restore(struct adapter *a, const struct record *record)
 static bool is_own_read(const struct adapter *a, const struct op *op)
 {
     return op->kind < 64 && (a->ops->reads >> op->kind & 1) != 0 &&
-           (op->kind == OP_UNCONFIRMED || op->kind == OP_POINT || op->value.len == TXID_BYTES);
+           (op->kind == OP_UNCONFIRMED || op->kind == OP_POINT || op->kind == OP_WAITS || op->value.len == TXID_BYTES);
 }
 
 static void answer_read(struct adapter *a, const struct op *op, struct asker *asker)
@@ -133,6 +134,8 @@ static bool on_read(struct adapter *a, const struct event *e)
             "this participant has not reached a majority of the coordinators since it started");
     else if (own && !ownership_is_owner(a) && ops.op->kind != OP_MENDED)
         context_answer(a, &asker, ASSENT_MAP_CHANGED, NOT_THE_OWNER);
+    else if (own && ops.op->kind == OP_WAITS)
+        wait_graph_report(a, ops.op->value, e->client, &asker);
     else if (own)
         answer_read(a, ops.op, &asker);
     ops_free(&ops);
@@ -229,12 +232,18 @@ static bool on_loaded(struct adapter *a, const struct event_loaded *loaded)
 
 static void on_job(struct adapter *a, struct job *job)
 {
+    if (job->kind == JOB_SAMPLE) { /* Its failure says nothing about the server's health. */
+        wait_graph_sampled(a);
+        return;
+    }
     struct piece *piece = transactions_piece(a, &job->name);
     a->ops->job_ended(a, job);
     ownership_job_ended(a, job);
     if (job->kind == JOB_SCAN && job_scan(job)->abandoned) {
         scan_schedule_discard(a);
     } else if (job->kind == JOB_SCAN) {
+        if (job->status == ASSENT_OK)
+            wait_graph_try_sample(a);
         recovery_scan_ended(a, job);
     } else if (job->kind == JOB_LOOKUP && !job->branch) {
         on_id_result(a, idempotency_job_ended(a, job));
@@ -279,6 +288,9 @@ static void on_timer(struct adapter *a, const struct timer *timer)
         break;
     case TIMER_REPORT:
         standby_health_report(a);
+        break;
+    case TIMER_SAMPLE:
+        wait_graph_sample(a);
         break;
     }
 }
@@ -434,6 +446,16 @@ const struct txid *adapter_txid_of(struct adapter *a, const struct sql_name *nam
 {
     const struct piece *piece = transactions_piece(a, name);
     return piece == NULL ? NULL : &piece->transaction->head.txid;
+}
+
+void adapter_sample(struct adapter *a)
+{
+    wait_graph_want_sample(a);
+}
+
+bool adapter_next_wait(const struct adapter *a, size_t *index, struct activity *out)
+{
+    return wait_graph_next_wait(a, index, out);
 }
 
 void adapter_status(const struct adapter *a, struct writer *text)

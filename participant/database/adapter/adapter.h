@@ -32,6 +32,11 @@ uint64_t adapter_deadline(const struct adapter *a);
 struct proof adapter_journal_key(const struct adapter *a, hlc_ts prepare_ts);
 /* Returns the transaction that has this name in the database, or NULL. It is valid in this step. */
 const struct txid *adapter_txid_of(struct adapter *a, const struct sql_name *name);
+/* Asks for a JOB_SAMPLE soon. Call it right after a step. */
+void adapter_sample(struct adapter *a);
+/* Describes the next lock wait in which a running block takes part, or returns false. Begin with
+ * an index of 0. */
+bool adapter_next_wait(const struct adapter *a, size_t *index, struct activity *out);
 /* Appends lines "name value". */
 void adapter_status(const struct adapter *a, struct writer *text);
 

@@ -47,6 +47,7 @@ struct adapter_config {
     uint32_t txid_skew_ms;
     uint32_t connections; /* The number of transactions whose statements can run at a time. */
     bool standby;         /* The cluster file has this participant as a standby. */
+    bool tries_sample;    /* It tests at its start whether it can see the server's lock waits. */
 };
 
 #endif

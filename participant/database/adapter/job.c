@@ -42,6 +42,12 @@ static void free_scan(struct scan_job *scan)
     writer_free(&scan->notices);
 }
 
+static void free_sample(struct sample_job *sample)
+{
+    writer_free(&sample->waits);
+    writer_free(&sample->prepared);
+}
+
 void job_free(struct job *job)
 {
     if (job == NULL)
@@ -51,7 +57,7 @@ void job_free(struct job *job)
     else if (job->kind == JOB_SCAN)
         free_scan(job_scan(job));
     else if (job->kind == JOB_SAMPLE)
-        writer_free(&job_sample(job)->waits);
+        free_sample(job_sample(job));
     blob_unref(job->call.payload);
     free(job);
 }
@@ -241,6 +247,17 @@ void job_found(struct job *job, struct bytes name, bool here)
     *found = (struct found){.here = here};
     if (name.len < sizeof found->name.text && memchr(name.data, '\0', name.len) == NULL)
         memcpy(found->name.text, name.data, name.len);
+}
+
+void job_waits(struct job *job, const char *const row[JOB_WAIT_COLUMNS])
+{
+    struct lock_wait wait = {.waiter = strtoull(row[0], NULL, 10),
+                             .holder = strtoull(row[1], NULL, 10),
+                             .instance = bytes_hash(bytes_of_text(row[2])),
+                             .is_prepared = strcmp(row[1], "0") == 0};
+    snprintf(wait.holder_name.text, sizeof wait.holder_name.text, "%s", row[3]);
+    snprintf(wait.description, sizeof wait.description, "%s", row[4]);
+    writer_raw(&job_sample(job)->waits, &wait, sizeof wait);
 }
 
 struct blob *job_results(const struct job *job, bool restamped)

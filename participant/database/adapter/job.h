@@ -6,7 +6,7 @@
 #include <assert.h>
 #include <bsd/sys/queue.h>
 
-#include "lib/protocol/activity/context.h"
+#include "lib/protocol/activity/activity.h"
 #include "lib/protocol/ops.h"
 #include "lib/protocol/sql/point.h"
 #include "lib/wire/sql_id.h"
@@ -141,9 +141,26 @@ struct scan_job {
     struct writer problems, notices; /* See job_problem() and job_notice(). */
 };
 
-/* JOB_SAMPLE lists the sessions that wait for locks (participant/database/sampler.h). */
+/* One session waits for a lock that another holds, or has requested earlier. */
+struct lock_wait {
+    uint64_t waiter, holder; /* These are session numbers. The second is 0 if there is none. */
+    uint64_t instance;       /* It differs for each wait of the session. */
+    bool is_prepared;        /* The holder is a prepared transaction. */
+    /* A party has a name if it is one of the participant's running jobs, or a prepared transaction
+     * that the server names. */
+    struct sql_name waiter_name, holder_name;
+    char description[BLOCKER_SESSION_BYTES + 1]; /* It describes the holder, or is empty. */
+};
+
+/* JOB_SAMPLE lists the lock waits in the server. */
 struct sample_job {
-    struct writer waits;
+    uint64_t session; /* Unless it is 0, the job also looks for the session with this number. */
+
+    bool lacks_session;
+    bool is_outdated;       /* The server has answered from a cache of unknown age. */
+    struct writer waits;    /* An array of struct lock_wait. */
+    struct writer prepared; /* An array of struct sql_name, listed before waits that name none. */
+    const char *obstacle;   /* Unless it is NULL, this constant says why holders are not known. */
 };
 
 /* Whether a prepare call that has failed is worth repeating. */
@@ -249,6 +266,11 @@ bool job_value(struct job *job, assent_type type, struct bytes data);
 void job_statement_done(struct job *job, uint64_t count);
 
 void job_found(struct job *job, struct bytes name, bool here);
+/* Adds a wait to a sample. `row` has texts that may be empty: the two session numbers, any text that
+ * identifies the wait, the name of a prepared holder, and the description. A prepared transaction
+ * has the number 0. */
+#define JOB_WAIT_COLUMNS 5
+void job_waits(struct job *job, const char *const row[JOB_WAIT_COLUMNS]);
 
 /* Returns the results for the vote of a successful RUN, with the caller's reference. Unless the
  * proof is the journal key of the vote's timestamp, it follows as one more result, with this

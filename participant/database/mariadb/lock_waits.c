@@ -1,44 +1,103 @@
-/* Finds the sessions that wait for locks, and those that block them. This needs the PROCESS
- * privilege. The text of a session's query can contain values, so it is never read. */
+/* Lists the lock waits in the server, which needs the PROCESS privilege. The text of another
+ * session's query can contain values, so it is never read. */
+#include <inttypes.h>
+
+#include "lib/wire/random.h"
 #include "participant/database/mariadb/session.h"
-#include "participant/database/sampler.h"
 
+/* MariaDB gives the id 0 to every transaction that has only read. The id of its requested lock
+ * still identifies a waiter, but a holder is known only if no other such transaction has locks. */
 #define MARIADB_WAITS                                                                              \
-    "SELECT requesting_trx_id waiter, blocking_trx_id holder "                                     \
-    "FROM information_schema.innodb_lock_waits"
+    "(SELECT DISTINCT requested_lock_id, blocking_trx_id holder FROM "                             \
+    "information_schema.innodb_lock_waits) l ON l.requested_lock_id = w.trx_requested_lock_id"
 #define MYSQL_WAITS                                                                                \
-    "SELECT requesting_engine_transaction_id waiter, blocking_engine_transaction_id holder "       \
-    "FROM performance_schema.data_lock_waits"
-#define NO_WAITS "SELECT NULL waiter, NULL holder"
+    "(SELECT DISTINCT requesting_engine_transaction_id waiter, blocking_engine_transaction_id "    \
+    "holder FROM performance_schema.data_lock_waits) l ON l.waiter = w.trx_id"
+#define NO_WAITS "(SELECT NULL holder) l ON FALSE"
 
-/* A prepared transaction has the session 0. MariaDB gives the id 0 to every transaction that has
- * only read, so that id identifies none. */
-static MYSQL_RES *ask(struct mariadb *m, struct job *job, const char *waits)
+/* The last part is the row about the query itself. InnoDB refreshes its tables only if nobody has
+ * read them for 100 ms, so they are current only if they show this query with its random number. */
+#define WAITS_QUERY                                                                                \
+    "SELECT /* %" PRIu64 " */ * FROM (SELECT w.trx_mysql_thread_id waiter, h.trx_mysql_thread_id " \
+    "holder, CONCAT_WS(' ', w.trx_requested_lock_id, w.trx_wait_started, h.trx_id, "               \
+    "h.trx_started) wait, NULL name, IF(h.trx_mysql_thread_id = 0, 'a prepared transaction', "     \
+    "CONCAT('session ', p.id, ' (user ', p.user, ', host ', p.host, ')')) description "            \
+    "FROM information_schema.innodb_trx w LEFT JOIN %s "                                           \
+    "LEFT JOIN information_schema.innodb_trx h ON h.trx_id = l.holder AND (l.holder <> 0 OR "      \
+    "h.trx_rows_locked > 0 AND h.trx_mysql_thread_id <> w.trx_mysql_thread_id AND (SELECT "        \
+    "COUNT(*) FROM information_schema.innodb_trx WHERE trx_id = 0 AND trx_rows_locked > 0) = 1 + " \
+    "(w.trx_id = 0)) LEFT JOIN information_schema.processlist p ON p.id = h.trx_mysql_thread_id "  \
+    "WHERE w.trx_state = 'LOCK WAIT' ORDER BY h.trx_state = 'LOCK WAIT' LIMIT 10000) waits "       \
+    "UNION ALL SELECT id, NULL, NULL, NULL, NULL FROM information_schema.processlist "             \
+    "WHERE state LIKE 'Waiting for%%lock' UNION ALL SELECT NULL, EXISTS (SELECT 1 FROM "           \
+    "information_schema.processlist WHERE id = %" PRIu64 "), EXISTS (SELECT 1 FROM "               \
+    "information_schema.innodb_trx WHERE trx_mysql_thread_id = CONNECTION_ID() AND "               \
+    "LOCATE('%" PRIu64 "', trx_query)), @@performance_schema, NULL" ALL_ROWS
+
+#define END_TRANSACTION "ROLLBACK AND NO CHAIN NO RELEASE"
+
+static void take_prepared(struct job *job, MYSQL_RES *rows)
 {
-    return maria_query(
-        m, job,
-        "SELECT w.trx_mysql_thread_id, COALESCE(h.trx_mysql_thread_id, 0), "
-        "IF(h.trx_mysql_thread_id = 0, 'a prepared transaction', "
-        "COALESCE(CONCAT('session ', p.id, ' (user ', p.user, ', host ', p.host, ')'), '')) "
-        "FROM information_schema.innodb_trx w "
-        "LEFT JOIN (%s) l ON l.waiter = w.trx_id AND l.waiter <> 0 AND l.holder <> 0 "
-        "LEFT JOIN information_schema.innodb_trx h ON h.trx_id = l.holder "
-        "LEFT JOIN information_schema.processlist p ON p.id = h.trx_mysql_thread_id "
-        "WHERE w.trx_state = 'LOCK WAIT' UNION ALL SELECT id, 0, '' "
-        "FROM information_schema.processlist WHERE state LIKE 'Waiting for%%lock' LIMIT 10000",
-        waits);
+    for (MYSQL_ROW row; rows != NULL && (row = mysql_fetch_row(rows)) != NULL;) {
+        struct sql_name name = {""};
+        const size_t len = mysql_fetch_lengths(rows)[XA_DATA];
+        if (len < sizeof name.text)
+            memcpy(name.text, row[XA_DATA], len);
+        writer_raw(&job_sample(job)->prepared, &name, sizeof name);
+    }
+    mysql_free_result(rows);
+}
+
+static void take_waits(const struct mariadb *m, struct job *job, MYSQL_RES *rows)
+{
+    struct sample_job *sample = job_sample(job);
+    for (MYSQL_ROW row; rows != NULL && (row = mysql_fetch_row(rows)) != NULL;) {
+        const char *text[JOB_WAIT_COLUMNS];
+        for (int i = 0; i < JOB_WAIT_COLUMNS; i++)
+            text[i] = row[i] == NULL ? "" : row[i];
+        if (row[0] != NULL) {
+            job_waits(job, text);
+            continue;
+        }
+        sample->lacks_session = *text[1] != '1';
+        sample->is_outdated = *text[2] != '1';
+        if (m->is_mysql && *text[3] == '0')
+            sample->obstacle = "performance_schema is off: turn it on, and restart the server";
+    }
+    mysql_free_result(rows);
+}
+
+/* All statements share one message, because the server may be far away. */
+static void ask(struct mariadb *m, struct job *job, const char *waits)
+{
+    const uint64_t number = random_bits();
+    job_sample(job)->prepared.len = 0;
+    take_prepared(job, maria_query(m, job,
+                                   "XA RECOVER; START TRANSACTION WITH CONSISTENT SNAPSHOT, READ "
+                                   "ONLY; " WAITS_QUERY "; " END_TRANSACTION,
+                                   number, waits, job_sample(job)->session, number));
+    if (job->status == ASSENT_OK && mysql_next_result(m->conn) != 0)
+        maria_fail(m, job, false);
+    if (job->status == ASSENT_OK)
+        take_waits(m, job, maria_next_rows(m, job));
+    if (job->status == ASSENT_OK ? mysql_next_result(m->conn) != 0
+                                 : !m->c.broken && !maria_command(m, END_TRANSACTION))
+        m->c.broken = true;
 }
 
 void maria_lock_waits(struct connection *c, struct job *job)
 {
     struct mariadb *m = maria_of(c);
-    MYSQL_RES *rows = ask(m, job, m->is_mysql ? MYSQL_WAITS : MARIADB_WAITS);
-    if (rows == NULL && m->is_mysql && !c->broken) { /* That table needs a privilege of its own. */
+    ask(m, job, m->is_mysql ? MYSQL_WAITS : MARIADB_WAITS);
+    if (job->status != ASSENT_SQL_FAILED)
+        return;
+    job_sample(job)->obstacle =
+        m->is_mysql ? "the participant's user cannot see lock waits: grant it PROCESS ON *.* and "
+                      "SELECT ON performance_schema.data_lock_waits, and restart the participant"
+                    : "the participant's user cannot see lock waits: grant it PROCESS ON *.*, and "
+                      "restart the participant";
+    if (m->is_mysql && !c->broken) { /* PROCESS alone still reveals which sessions wait. */
         job_rewind(job);
-        rows = ask(m, job, NO_WAITS);
+        ask(m, job, NO_WAITS);
     }
-    for (MYSQL_ROW row; rows != NULL && (row = mysql_fetch_row(rows)) != NULL;)
-        if (row[0] != NULL && row[1] != NULL)
-            sampler_found(job, row[0], row[1], "", row[2] == NULL ? "" : row[2]);
-    mysql_free_result(rows);
 }

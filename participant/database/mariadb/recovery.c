@@ -2,15 +2,13 @@
 
 #include "participant/database/mariadb/session.h"
 
-enum { FORMAT, GTRID_LENGTH, BQUAL_LENGTH, DATA }; /* The columns of XA RECOVER. */
-
 bool maria_is_listed(const struct mariadb *m, MYSQL_RES *rows, const struct sql_name *name)
 {
     mysql_data_seek(rows, 0);
     for (MYSQL_ROW row; (row = mysql_fetch_row(rows)) != NULL;)
-        if (bytes_equal(bytes_of(row[DATA], mysql_fetch_lengths(rows)[DATA]),
+        if (bytes_equal(bytes_of(row[XA_DATA], mysql_fetch_lengths(rows)[XA_DATA]),
                         bytes_of_text(name->text)) &&
-            strcmp(row[BQUAL_LENGTH], "0") == 0 && (!m->is_mysql || strcmp(row[FORMAT], "1") == 0))
+            strcmp(row[XA_BQUAL_LENGTH], "0") == 0 && (!m->is_mysql || strcmp(row[XA_FORMAT], "1") == 0))
             return true;
     return false;
 }
@@ -23,7 +21,7 @@ static bool list_prepared(struct mariadb *m, struct job *job)
     MYSQL_RES *rows = maria_next_rows(m, job);
     for (MYSQL_ROW row;
          job->kind == JOB_SCAN && rows != NULL && (row = mysql_fetch_row(rows)) != NULL;)
-        job_found(job, bytes_of(row[DATA], mysql_fetch_lengths(rows)[DATA]), true);
+        job_found(job, bytes_of(row[XA_DATA], mysql_fetch_lengths(rows)[XA_DATA]), true);
     const bool listed = rows != NULL && maria_is_listed(m, rows, &job->name);
     mysql_free_result(rows);
     return listed;

@@ -28,6 +28,8 @@
 /* This overrides the server's sql_select_limit. */
 #define ALL_ROWS " LIMIT 1000000"
 
+enum { XA_FORMAT, XA_GTRID_LENGTH, XA_BQUAL_LENGTH, XA_DATA }; /* The columns of XA RECOVER. */
+
 /* The library call that an exchange makes next, or is waiting in. */
 enum maria_call { CALL_NONE, CALL_QUERY, CALL_NEXT_RESULT, CALL_FETCH_ROW, CALL_STORE_ROWS };
 

@@ -158,6 +158,10 @@ static bool execute(struct command *c)
     job->connection = UINT64_C(2) * server->timeline + below(2);
     if (job->kind == JOB_RUN && c->waited_us == 0 && !begin_statements(c))
         return true;
+    if (job->kind == JOB_SAMPLE) {
+        deadlocks_sample(c->process->side, job);
+        return true;
+    }
     if (job->kind == JOB_COMMIT)
         dba_sabotage(c->part);
     if (job->kind == JOB_LOOKUP && c->part != NULL)

@@ -167,6 +167,8 @@ static void run_faults(void)
                                             : plan_payments();
     if (has(GATEWAYS))
         keys_plan();
+    if (has(LOCKS))
+        deadlocks_begin(MIN(world.faults_until_us + 5 * SECOND_US, 30 * SECOND_US));
     sim_run_for(&rig.sim, world.faults_from_us);
     for (size_t i = 0; i < sizeof anywhere / sizeof anywhere[0]; i++)
         rig.config.does[anywhere[i]] = one_in(4);
@@ -232,6 +234,7 @@ static void end(void)
     connections_reset(LEDGER);
     testbed_close();
     nemesis_free();
+    deadlocks_free();
     server_free(&world.copy);
     EACH_ATTEMPT (a)
         for (int i = 0; i < SIDES; i++)
@@ -253,12 +256,15 @@ void database_seed(uint64_t seed, FILE *out, struct run_result *result)
         world.features = GATEWAYS | STANDBYS | BOUNCES | CALM;
     if (seed / DATABASE_PLANS % 4 == 3 && !has(SERVICE | RELEASED))
         world.features |= ORDERED;
+    if (seed / DATABASE_PLANS % 8 == 7 && !has(SERVICE | ON_COPY))
+        world.features |= LOCKS;
     world.usual = has(OVERLOAD) ? HOT_ROW : has(POINTS) ? PLAIN + (unsigned)below(4) : BRANCH;
     if (has(FLAKY))
         combiner_simulate();
     begin();
     run_faults();
     recover();
+    deadlocks_finish();
     outcomes_check();
     points_check_and_free();
     if (has(GATEWAYS))

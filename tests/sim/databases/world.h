@@ -42,6 +42,7 @@ enum feature {
     RETURNS = 1 << 19,   /* The lost owner returns before it has been removed. */
     LOSES_TWO = 1 << 20, /* A coordinator is lost together with the owner. */
     ORDERED = 1 << 21,   /* One database of each attempt commits after the other. */
+    LOCKS = 1 << 22,     /* Further blocks wait for locks, and deadlock. */
     /* These seeds have no leases. No process is paused or loses its disk. */
     ONE_OWNER = FLAKY | POINTS,
 };
@@ -214,6 +215,14 @@ void points_answered(const struct process *p, const struct msg_read_result *m);
 void points_check_hold(void *part);
 void points_check_and_free(void);
 void ignore_reply(struct call *call);
+
+/* deadlocks.c */
+/* Begins blocks until that time. */
+void deadlocks_begin(uint64_t until_us);
+void deadlocks_sample(enum side side, struct job *job);
+/* Runs the simulation until all those blocks have ended. */
+void deadlocks_finish(void);
+void deadlocks_free(void);
 
 /* operator.c. These two schedule the load and the faults, and return when the last one is over. */
 uint64_t operator_plan_replacements(void);

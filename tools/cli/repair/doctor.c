@@ -10,6 +10,7 @@
 #include "lib/system/clock.h"
 #include "lib/system/secret_mode.h"
 #include "tools/cli/cluster/receipts.h"
+#include "tools/cli/repair/doctor_locks.h"
 #include "tools/cli/repair/doctor_nodes.h"
 #include "tools/cli/repair/doubt.h"
 #include "tools/cli/subcommands.h"
@@ -231,6 +232,7 @@ int doctor_look(const struct command_call *call, struct checkup *c)
     doctor_look_at_unanswered(c, &impairments, command_cluster_file(call));
     look_at_work(c);
     look_at_blocks(c);
+    doctor_look_at_locks(call, c);
     look_at_failovers(c);
     look_at_rollbacks(c);
     look_at_majorities(c);

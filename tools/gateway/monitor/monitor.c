@@ -83,6 +83,9 @@ static void write_own_metrics(const struct gateway_counts *counts, struct writer
     for (enum bottleneck_kind kind = BOTTLENECK_NODE; kind < BOTTLENECK_KINDS; kind++)
         exposition_sample(&x, LABELS("bottleneck", bottleneck_name(kind)),
                           (double)counts->overloads[kind]);
+    exposition_family(&x, "gateway_deadlocks_total",
+                      "Blocks that this gateway has chosen as the victim of a deadlock.");
+    exposition_sample(&x, NULL, (double)counts->deadlocks);
     exposition_family(&x, "gateway_watchers", "Watch streams open at this gateway.");
     exposition_sample(&x, NULL, counts->watchers);
     exposition_family(&x, "gateway_unsent_bytes",

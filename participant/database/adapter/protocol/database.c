@@ -6,6 +6,7 @@
 #include "participant/database/adapter/evidence/restore_point.h"
 #include "participant/database/adapter/protocol/branch_lookup.h"
 #include "participant/database/adapter/protocol/second_phase.h"
+#include "participant/database/adapter/protocol/wait_graph.h"
 #include "participant/database/adapter/queues/breaker.h"
 #include "participant/database/adapter/queues/commit_order.h"
 #include "participant/database/adapter/queues/row_queue.h"
@@ -96,6 +97,7 @@ static void write_status(const struct adapter *a, struct status *status)
     standby_health_status(a, status);
     vote_barrier_status(a, status);
     commit_order_status(a, status);
+    wait_graph_status(a, status);
     drain_status(a, status);
     restore_point_status(a, status);
     lost_commits_status(a, status);
@@ -117,7 +119,7 @@ const struct backend_ops database_ops = {
                .pause_doublings = 6,
                .has_journal = true,
                .has_pool = true},
-    .reads = BACKEND_READ(OP_FINISHED) | BACKEND_READ(OP_MENDED) | BACKEND_READ(OP_POINT),
+    .reads = BACKEND_READ(OP_FINISHED) | BACKEND_READ(OP_MENDED) | BACKEND_READ(OP_POINT) | BACKEND_READ(OP_WAITS),
     .start = start,
     .confirmed = successor_confirmed,
     .read = read_ops,

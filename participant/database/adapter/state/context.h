@@ -32,7 +32,8 @@ enum adapter_timer {
     TIMER_HOLD,
     TIMER_SUCCESSOR,
     TIMER_EXTRA_SLOT,
-    TIMER_REPORT
+    TIMER_REPORT,
+    TIMER_SAMPLE
 };
 
 /* The time limit of a job to which no transaction's deadline applies. */
@@ -71,7 +72,7 @@ struct module {
     X(voting) X(vote_barrier) X(slot_queue) X(row_queue) X(id_horizon) X(heuristic) \
     X(lost_commits) X(restore_point) X(idempotency) X(name_query) X(adoption) X(orphans) \
     X(successor) X(drain) X(owner_notes) X(standby_health) X(branch_lookup) X(second_phase) \
-    X(service) X(first_phase) X(commit_order)
+    X(service) X(first_phase) X(commit_order) X(running_blocks) X(wait_graph)
 /* clang-format on */
 
 struct adapter {

@@ -65,6 +65,9 @@ class Handler(BaseHTTPRequestHandler):
             refused = self.server.point_fault == "NO_POINT"
             self.answer(*NO_POINT if refused else forward("POST", f"{self.path}&limit=5s"))
             return
+        if self.path == "/v1/blocks":
+            self.answer(*forward("POST", self.path, self.rfile.read(int(self.headers["Content-Length"]))))
+            return
         if self.path == "/v1/preflight":
             self.server.on_preflight(json.loads(self.rfile.read(int(self.headers["Content-Length"]))))
             self.answer(*PREFLIGHTS[self.server.impaired or "passes"])

@@ -43,7 +43,7 @@ async function get(path, wanted) {
 /** @param {Top} top */
 function showTop(top) {
   patch(byId('waiting'), [listing('Waiting transactions', ['Age', 'Transaction', 'Client', 'Label', 'Waits for'],
-    top.waiting.map((row) => [duration(row.age_us), txidButton(row.txid), row.client ?? '', wraps(row.label ?? ''),
+    top.waiting.map((row) => [duration(row.age_us), row.txid ? txidButton(row.txid) : '', row.client ?? '', wraps(row.label ?? ''),
       wraps(row.waits_for)])), silence(top.silent)]);
   patch(byId('contended'), [listing('Contended keys', ['Key', 'Node', 'Blocked', 'Aborted', 'Waited'],
     top.keys.map((row) => [wraps(row.blocker.subject), row.node, `${row.conflicts}`, `${row.aborts}`, duration(row.wait_us)]))]);

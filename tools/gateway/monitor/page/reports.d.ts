@@ -3,7 +3,7 @@
 interface SilentNode { node: string; why: string }
 
 interface Top {
-  waiting: { txid: string; age_us: number; client: string | null; label: string | null; waits_for: string }[];
+  waiting: { txid: string | null; age_us: number; client: string | null; label: string | null; waits_for: string }[];
   keys: { node: string; conflicts: number; aborts: number; wait_us: number; blocker: { subject: string; holder: string } }[];
   participants: { node: string; votes: number; mean_us: number; max_us: number }[];
   silent: SilentNode[];
