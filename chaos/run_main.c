@@ -20,7 +20,7 @@
 #define WHY_BYTES 512
 #define SHIPPED                                                                                    \
     "calm, mix, long, lost-leader, multihoming, outage, crowd, databases, services, partial, "     \
-    "majority, snapshots, application, survival, hot-row"
+    "majority, snapshots, application, survival, hot-row, deadlocks"
 
 enum { OPTION_PLANT = 0x100, OPTION_RTT, OPTION_DRY, OPTION_DATABASE, OPTION_BRANCH_PROGRAM };
 

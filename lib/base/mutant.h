@@ -571,12 +571,15 @@
 /* These concern deadlocks between databases. */
 #define DEADLOCK_MUTANT_MAP(X) \
     X(DEADLOCK_SESSION_NOT_PROVEN, "a session counts as a block's after that block has ended") \
-    X(DEADLOCK_WAITS_CONFUSED, "two successive waits for one holder count as one") \
     X(DEADLOCK_NOT_CONFIRMED, "waits that have never existed together count as a cycle") \
     X(DEADLOCK_ANY_VICTIM, "an older block of a cycle is cancelled") \
     X(DEADLOCK_IN_ONE_DATABASE, "a cycle that the server can see has a second victim") \
     X(DEADLOCK_IGNORES_QUEUES, "a wait behind another waiting session is not seen") \
-    X(DEADLOCK_IGNORES_BRANCHES, "a wait for a prepared branch is not seen") \
+    X(DEADLOCK_IGNORES_BRANCHES, "a wait for a prepared branch is not seen")
+
+/* test_wait_graph must find these. */
+#define WAIT_MUTANT_MAP(X) \
+    X(DEADLOCK_WAITS_CONFUSED, "two successive waits for one holder count as one") \
     X(DEADLOCK_GUESSES_BRANCH, "an unnamed prepared transaction counts as any of those listed")
 
 /* `sim --databases` must find all of these. */
@@ -591,7 +594,7 @@ enum mutant {
     DATABASE_SEED_MUTANT_MAP(MUTANT_ENUM) TXID_MUTANT_MAP(MUTANT_ENUM)
         OVERLOAD_MUTANT_MAP(MUTANT_ENUM) POOL_MUTANT_MAP(MUTANT_ENUM) RELAY_MUTANT_MAP(MUTANT_ENUM)
             OWNERSHIP_MUTANT_MAP(MUTANT_ENUM) OUTAGE_MUTANT_MAP(MUTANT_ENUM)
-                PAUSE_MUTANT_MAP(MUTANT_ENUM)
+                PAUSE_MUTANT_MAP(MUTANT_ENUM) WAIT_MUTANT_MAP(MUTANT_ENUM)
 #undef MUTANT_ENUM
 };
 

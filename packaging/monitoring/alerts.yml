@@ -274,6 +274,14 @@ groups:
           summary: "The database of {{ $labels.node }} differs from the decided outcome"
           description: "Run 'assent status' to list the transactions. Repair the tables, then run 'assent mended'."
 
+      - alert: AssentLongLockWait
+        expr: max by (job, node) (assent_database_lock_wait_seconds) > 10
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Sessions in the database of {{ $labels.node }} wait long for a lock"
+          description: "Run 'assent doctor' to see the block that holds the lock, and its sessions."
+
       - alert: AssentDatabaseWarning
         expr: |
           max by (job, node) (assent_database_warnings) > 0

@@ -168,6 +168,8 @@ tests:
       - {series: 'assent_database_up{node="bad"}', values: 0x20}
       - {series: 'assent_database_diverged_transactions{node="good"}', values: 1x10 0x9}
       - {series: 'assent_database_diverged_transactions{node="bad"}', values: 0x19 1}
+      - {series: 'assent_database_lock_wait_seconds{node="good"}', values: 9x19 30}
+      - {series: 'assent_database_lock_wait_seconds{node="bad"}', values: 0x15 30x4}
       - {series: 'assent_database_warnings{node="good"}', values: 0x15 1x4}
       - {series: 'assent_database_warnings{node="bad"}', values: 1x20}
     promql_expr_test:
@@ -177,6 +179,7 @@ tests:
           - {labels: '{alertname="AssentDatabaseDown", node="bad"}', value: 1}
           - {labels: '{alertname="AssentDatabaseDiverged", node="bad"}', value: 1}
           - {labels: '{alertname="AssentDatabaseWarning", node="bad"}', value: 1}
+          - {labels: '{alertname="AssentLongLockWait", node="bad"}', value: 1}
 
   - name: refused blocks
     interval: 1m

@@ -67,8 +67,8 @@ static const struct expectation {
     {" READ_KEY/two ", NULL, "afr", NO_GRANT("key 'k/a'", "read")},
     {" PUT DELETE ADD MERGE ", NULL, "afbwn", NO_GRANT("key 'k/a'", "write")},
     {" ADD/returning ADD/testing ", NULL, "afb", NO_GRANT("key 'k/a'", "read")},
-    {" SQL BRANCH GUARD CALL ", &database, "afdn", NO_GRANT("key 'database:db/'", "write")},
-    {" SQL BRANCH GUARD CALL ", &service, "afs",
+    {" SQL BRANCH GUARD CALL WAITS ", &database, "afdn", NO_GRANT("key 'database:db/'", "write")},
+    {" SQL BRANCH GUARD CALL WAITS ", &service, "afs",
      "client o may not call this service; an admin can give it the right 'call' for the prefix "
      "service:svc/"},
     {" FINISHED/txid ", &database, EVERYONE, ""},

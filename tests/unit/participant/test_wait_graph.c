@@ -1,0 +1,167 @@
+/* The edges that one participant reports, for courses of events that the simulator hardly has. */
+#define ASSENT_MUTANTS 1
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "lib/wire/ops_codec.h"
+#include "participant/database/adapter/protocol/wait_graph.h"
+#include "participant/database/adapter/state/running_blocks.h"
+
+#define BLOCKS   640
+#define ROUND_US 200000u
+
+extern const struct module running_blocks_module, wait_graph_module, transactions_module;
+enum mutant mutant_active;
+
+static struct adapter a;
+static struct job *submitted;
+static uint64_t stamp[BLOCKS + 1];
+static struct waits_edge edge[BLOCKS];
+
+static void submit(struct job *job)
+{
+    submitted = job;
+}
+
+static void begin(void)
+{
+    a = (struct adapter){.host.submit = submit, .now_us = ROUND_US};
+    a.transactions = xcalloc(1, transactions_module.size);
+    a.running_blocks = xcalloc(1, running_blocks_module.size);
+    a.wait_graph = xcalloc(1, wait_graph_module.size);
+    running_blocks_module.init(&a);
+    timers_init(&a.timers);
+}
+
+static void end(void)
+{
+    running_blocks_module.destroy(&a);
+    wait_graph_module.destroy(&a);
+    free(a.transactions);
+    free(a.running_blocks);
+    free(a.wait_graph);
+    mutant_active = 0;
+}
+
+/* Block n has the session n. */
+static struct txid block(uint64_t n)
+{
+    return txid_make(n, WAITS_BLOCK_ROUTE, n);
+}
+
+static struct sql_name branch(uint64_t n)
+{
+    const struct txid id = block(n);
+    return sql_name_of(a.config.cluster, 1, &id);
+}
+
+/* Returns the number of edges in the answer, and leaves them in `edge`. */
+static size_t report(uint64_t n, bool wants_edges)
+{
+    struct effects effects;
+    struct results results;
+    struct writer value = {0};
+    size_t edges = 0;
+    effects_init(&effects);
+    a.effects = &effects;
+    waits_report_write(&value, &(struct waits_report){block(n), n, branch(n), stamp[n],
+                                                      .wants_edges = wants_edges});
+    wait_graph_report(&a, writer_view(&value), NULL, &(struct asker){0});
+    assert_int_equal(results_decode(TAILQ_FIRST(&effects)->msg->read_result.results, &results), 0);
+    struct reader r = reader_of(results.result->value);
+    stamp[n] = waits_answer_read(&r).stamp;
+    while (r.rest.len > 0 && edges < BLOCKS)
+        edge[edges++] = waits_edge_read(&r);
+    assert_true(reader_done(&r));
+    results_free(&results);
+    effects_free(&effects);
+    writer_free(&value);
+    return edges;
+}
+
+/* Blocks 1 to `blocks` report, and the server then has these waits and `prepared` branches. */
+static void run_round(uint64_t blocks, const struct lock_wait *wait, size_t n, uint64_t prepared)
+{
+    a.now_us += ROUND_US;
+    for (uint64_t i = 1; i <= blocks; i++)
+        report(i, false);
+    assert_int_equal(timers_pop(&a.timers, a.now_us)->kind, TIMER_SAMPLE);
+    wait_graph_sample(&a);
+    writer_raw(&job_sample(submitted)->waits, wait, n * sizeof *wait);
+    for (uint64_t i = 0; i < prepared; i++)
+        writer_raw(&job_sample(submitted)->prepared, branch(2 + i).text, sizeof(struct sql_name));
+    wait_graph_sampled(&a);
+}
+
+static uint32_t age_of_a_repeated_wait(enum mutant mutant)
+{
+    begin();
+    mutant_active = mutant;
+    for (uint64_t round = 0; round < 6; round++)
+        run_round(2, &(struct lock_wait){1, 2, .instance = round / 3}, 1, 0);
+    assert_int_equal(report(1, true), 1);
+    end();
+    return edge[0].first_seen_us;
+}
+
+static void a_new_wait_for_the_same_holder_begins_anew(void **state)
+{
+    (void)state;
+    assert_int_equal(age_of_a_repeated_wait(0), 2 * ROUND_US);
+    assert_int_equal(age_of_a_repeated_wait(MUTANT_DEADLOCK_WAITS_CONFUSED), 5 * ROUND_US);
+}
+
+static bool names_holder(uint64_t prepared, enum mutant mutant)
+{
+    begin();
+    mutant_active = mutant;
+    for (int round = 0; round < 4; round++)
+        run_round(3, &(struct lock_wait){1, .is_prepared = true}, 1, prepared);
+    assert_int_equal(report(1, true), 1);
+    end();
+    return waits_is_block(&edge[0].holder);
+}
+
+static void an_unnamed_holder_is_named_only_if_there_is_one_candidate(void **state)
+{
+    (void)state;
+    assert_true(names_holder(1, 0));
+    assert_false(names_holder(2, 0));
+    assert_true(names_holder(2, MUTANT_DEADLOCK_GUESSES_BRANCH));
+}
+
+static void a_long_queue_has_one_edge_for_each_waiter(void **state)
+{
+    struct writer waits = {0};
+    const struct txid holder = block(1);
+    (void)state;
+    begin();
+    for (uint64_t waiter = 2; waiter <= BLOCKS; waiter++)
+        for (uint64_t ahead = 1; ahead < MIN(waiter, 16); ahead++)
+            writer_raw(&waits, &(struct lock_wait){waiter, ahead, .instance = waiter},
+                       sizeof(struct lock_wait));
+    for (int round = 0; round < 2; round++)
+        run_round(BLOCKS, (struct lock_wait *)waits.data, waits.len / sizeof(struct lock_wait), 0);
+    assert_int_equal(report(1, true), BLOCKS - 1);
+    for (size_t i = 0; i < BLOCKS - 1; i++)
+        assert_true(txid_equal(&edge[i].holder, &holder));
+    a.now_us += RUNNING_BLOCK_US;
+    assert_int_equal(report(1, true), 0);
+    writer_free(&waits);
+    end();
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_new_wait_for_the_same_holder_begins_anew),
+        cmocka_unit_test(an_unnamed_holder_is_named_only_if_there_is_one_candidate),
+        cmocka_unit_test(a_long_queue_has_one_edge_for_each_waiter),
+    };
+    return cmocka_run_group_tests_name("wait_graph", tests, NULL, NULL);
+}
