@@ -228,11 +228,10 @@ assent_status admin_finished_uv(assent *db, const char *participant, const assen
                                 void *arg);
 /* Sends a written struct waits_report to the owner of a database. The callback frees the list,
  * whose only entry has the answer. */
-assent_status admin_waits_uv(assent *db, const char *database, struct bytes report,
-                             uint32_t timeout_ms,
-                             void (*cb)(assent_status status, assent_list *list, const char *why,
-                                        void *arg),
-                             void *arg);
+assent_status
+admin_waits_uv(assent *db, const char *database, struct bytes report, uint32_t timeout_ms,
+               void (*cb)(assent_status status, assent_list *list, const char *why, void *arg),
+               void *arg);
 
 /* Like assent_outcome(), but returns only the decision, whatever became of the writes. */
 assent_status admin_decision(assent *db, const assent_txid *id, uint32_t timeout_ms, assent_ts *ts);

@@ -47,6 +47,19 @@ static const char *after_scheme(const char *url)
     return url + strcspn(url, "/") + 2;
 }
 
+/* Only Prisma has these options. In its URLs, `sslcert` names the server's authority. */
+static bool is_from_prisma(const char *url)
+{
+    return strstr(url, "sslaccept=") != NULL || strstr(url, "connection_limit=") != NULL ||
+           strstr(url, "?schema=") != NULL || strstr(url, "&schema=") != NULL;
+}
+
+static bool names_authority_as_certificate(const char *url)
+{
+    return is_from_prisma(url) && strstr(url, "sslcert=") != NULL &&
+           strstr(url, "sslkey=") == NULL && strstr(url, "sslrootcert=") == NULL;
+}
+
 /* ---- MariaDB and MySQL ---- */
 
 /* These options tune another driver or its pool, and mean nothing for the participant. */
@@ -66,7 +79,7 @@ bool mariadb_tls_read(const char *mode, enum mariadb_tls *out)
     static const char *const spellings[] = {
         [TLS_DEFAULT] = "disabled disable false off 0",
         [TLS_PREFERRED] = "preferred prefer",
-        [TLS_REQUIRED] = "required require trust skipverify true on 1",
+        [TLS_REQUIRED] = "required require trust skipverify acceptinvalidcerts true on 1",
         [TLS_VERIFIED] = "verifyca verifyidentity verifyfull strict"};
     for (enum mariadb_tls level = TLS_DEFAULT; level <= TLS_VERIFIED; level++)
         if (is_among(mode, spellings[level])) {
@@ -156,25 +169,66 @@ bool mariadb_url_read(const char *url, struct mariadb_url *out)
     out->database = cut(out->text, '/');
     char *host = cut(out->text, '@');
     out->user = host == NULL ? NULL : out->text;
-    return out->database != NULL && *out->database != '\0' &&
-           database_url_unescape(out->database) && database_url_unescape(out->user) &&
-           read_address(host == NULL ? out->text : host, out) && read_options(options, out);
+    const bool is_valid =
+        out->database != NULL && *out->database != '\0' && database_url_unescape(out->database) &&
+        database_url_unescape(out->user) && read_address(host == NULL ? out->text : host, out) &&
+        read_options(options, out);
+    if (names_authority_as_certificate(url) && out->ssl_ca == NULL) {
+        out->ssl_ca = out->ssl_cert;
+        out->ssl_cert = NULL;
+    }
+    return is_valid;
 }
 
 /* ---- PostgreSQL ---- */
 
 /* Later options override earlier ones, so `first` takes those that an explicit one may replace. */
 struct translation {
-    bool jdbc;
+    bool jdbc, verifies, plus_is_space, certificate_is_authority;
     struct writer first, kept, settings;
 };
+
+/* libpq refuses a plain "=" in a value. A URL without a driver's name can still be SQLAlchemy's, so
+ * a plus sign also counts as a space where libpq would have no use for it. */
+static void append_options(struct translation *t, const char *value)
+{
+    writer_format(&t->settings, "%%20");
+    for (const char *c = value; *c != '\0'; c++) {
+        const bool separates = c[1] == '-' || (c - value >= 2 && strncmp(c - 2, "-c", 2) == 0);
+        if (*c == '=' || (*c == '+' && (t->plus_is_space || separates)))
+            writer_format(&t->settings, "%%%s", *c == '=' ? "3D" : "20");
+        else
+            writer_u8(&t->settings, (uint8_t)*c);
+    }
+}
+
+/* The server would split its options at a space. */
+static void append_search_path(struct translation *t, const char *value, bool is_one_name)
+{
+    const char *quote = is_one_name ? "%22" : "";
+    writer_format(&t->settings, "%%20-csearch_path%%3D%s", quote);
+    for (const char *c = value; *c != '\0'; c++) {
+        const bool is_plus = *c == '+' && t->plus_is_space;
+        if (is_plus || strncmp(c, "%20", 3) == 0)
+            writer_format(&t->settings, "%%5C%s", is_plus ? "%20" : "");
+        if (!is_plus)
+            writer_u8(&t->settings, (uint8_t)*c);
+    }
+    writer_format(&t->settings, "%s", quote);
+}
 
 static void translate_option(struct translation *t, const char *name, const char *value)
 {
     if (strcmp(name, "options") == 0)
-        writer_format(&t->settings, "%%20%s", value);
-    else if (is_among(name, "currentschema schema searchpath"))
-        writer_format(&t->settings, "%%20-csearch_path%%3D%s", value);
+        append_options(t, value);
+    else if (is_among(name, "currentschema schema searchpath")) /* Prisma quotes its `schema`. */
+        append_search_path(t, value,
+                           strcmp(name, "schema") == 0 && strchr(value, ',') == NULL &&
+                               strstr(value, "%22") == NULL);
+    else if (strcmp(name, "sslaccept") == 0 && is_among(value, "strict acceptinvalidcerts"))
+        t->verifies = is_among(value, "strict");
+    else if (strcmp(name, "sslcert") == 0 && t->certificate_is_authority)
+        writer_format(&t->kept, "&sslrootcert=%s", value);
     else if (is_among(name, "timezone"))
         writer_format(&t->settings, "%%20-cTimeZone%%3D%s", value);
     else if (is_among(name, "connecttimeout"))
@@ -194,6 +248,8 @@ char *postgresql_url_for_libpq(const char *url)
 {
     struct translation t = {.jdbc = strncmp(url, "jdbc:", strlen("jdbc:")) == 0};
     struct writer out = {0};
+    t.plus_is_space = t.jdbc || url[strcspn(url, "+/")] == '+';
+    t.certificate_is_authority = names_authority_as_certificate(url);
     char *text = xstrdup(after_scheme(url)), *option = cut(text, '?');
     for (char *next; option != NULL; option = next) {
         next = cut(option, '&');
@@ -201,6 +257,8 @@ char *postgresql_url_for_libpq(const char *url)
         if (*option != '\0') /* For JDBC, an option without a value is true. */
             translate_option(&t, option, value == NULL ? "true" : value);
     }
+    if (t.verifies && strstr(url, "sslmode=disable") == NULL)
+        writer_format(&t.kept, "&sslmode=verify-full");
     writer_format(&out, "postgresql://%s", text);
     const size_t options_at = out.len;
     writer_raw(&out, t.first.data, t.first.len);

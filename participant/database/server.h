@@ -13,6 +13,8 @@
 /* A scan looks this often whether the sessions that it has ended are gone, with this pause. */
 #define SERVER_END_POLLS   20
 #define SERVER_END_POLL_US 5000
+#define SERVER_SESSIONS_STAY                                                                       \
+    "the sessions of a former owner cannot be ended, so they may keep rows locked"
 /* No server sees a deadlock that goes through another one, so nobody waits longer for a lock. */
 #define SERVER_LOCK_WAIT_S     1
 #define SERVER_CONNECTIONS_MAX (SQL_CONNECTIONS_MAX + SQL_CONNECTIONS_SPARE)

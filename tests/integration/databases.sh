@@ -99,10 +99,10 @@ servers_make() {
     for db in "${databases[@]:1}"; do
         "${db}_root" "CREATE USER owner@localhost IDENTIFIED BY 'sesame'; GRANT ALL ON bank.* TO owner@localhost;
             GRANT PROCESS ON *.* TO owner@localhost;
-            REVOKE ALL ON bank.* FROM app@localhost; GRANT SELECT, INSERT, UPDATE, DELETE, EXECUTE ON bank.* TO app@localhost;
+            REVOKE ALL ON bank.* FROM app@localhost; GRANT SELECT, INSERT, UPDATE, DELETE, EXECUTE, TRIGGER ON bank.* TO app@localhost;
             CREATE TABLE bank.assent_journal (entry varbinary(64) PRIMARY KEY, name varbinary(64) NOT NULL)"
     done
-    [ -z "${MYSQL_BIN-}" ] || depot_root 'GRANT XA_RECOVER_ADMIN ON *.* TO owner@localhost; GRANT TRIGGER ON bank.* TO app@localhost'
+    [ -z "${MYSQL_BIN-}" ] || depot_root 'GRANT XA_RECOVER_ADMIN ON *.* TO owner@localhost'
 }
 
 servers_create() {

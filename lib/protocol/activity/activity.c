@@ -75,7 +75,8 @@ void blocker_write_holder(struct writer *text, const struct blocker *b)
     writer_format(text, "%s %s (", is_block ? "block" : "transaction", txid_text(&b->txid, txid));
     if (*b->client.text != '\0')
         writer_format(text, "client %s, ", b->client.text);
-    writer_format(text, "%u %s old%s", is_block ? b->age_ms / 1000 : b->age_ms, is_block ? "s" : "ms", *b->label != '\0' ? ", label " : "");
+    writer_format(text, "%u %s old%s", is_block ? b->age_ms / 1000 : b->age_ms,
+                  is_block ? "s" : "ms", *b->label != '\0' ? ", label " : "");
     if (*b->label != '\0')
         write_quoted(text, bytes_of_text(b->label));
     writer_format(text, "%s%s)", is_block ? "; " : "", is_block ? b->session : "");

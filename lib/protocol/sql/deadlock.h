@@ -2,7 +2,7 @@
  * It is pure, and keeps nothing between two reports (docs/internals/deadlocks.md).
  *
  *   L3  A cycle counts only if all its waits have existed at one instant.
- *   L4  Its victim is its youngest block.
+ *   L4  Its victim is the youngest of its blocks that have reported.
  *   L5  A cycle within one database is left to that server. */
 #ifndef LIB_PROTOCOL_SQL_DEADLOCK_H
 #define LIB_PROTOCOL_SQL_DEADLOCK_H

@@ -40,7 +40,9 @@ bool removed_needs_relays(const struct participant *p)
 
 bool removed_may_lack_writes(const struct participant *p, node_id asker)
 {
-    if (p->quarantine.rollback.incarnation == 0 || MUTANT(REMOVED_DENIES_LOST_WRITES))
+    if (MUTANT(REMOVED_DENIES_LOST_WRITES))
+        return false;
+    if (p->quarantine.rollback.incarnation == 0)
         return false;
     for (int k = 0; k < p->holds; k++) {
         const struct map_replica *own = own_master(p, k);

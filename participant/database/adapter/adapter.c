@@ -96,7 +96,8 @@ bool adapter_restore(struct adapter *a, const struct record *record)
 static bool is_own_read(const struct adapter *a, const struct op *op)
 {
     return op->kind < 64 && (a->ops->reads >> op->kind & 1) != 0 &&
-           (op->kind == OP_UNCONFIRMED || op->kind == OP_POINT || op->kind == OP_WAITS || op->value.len == TXID_BYTES);
+           (op->kind == OP_UNCONFIRMED || op->kind == OP_POINT || op->kind == OP_WAITS ||
+            op->value.len == TXID_BYTES);
 }
 
 static void answer_read(struct adapter *a, const struct op *op, struct asker *asker)

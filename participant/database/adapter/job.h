@@ -266,9 +266,9 @@ bool job_value(struct job *job, assent_type type, struct bytes data);
 void job_statement_done(struct job *job, uint64_t count);
 
 void job_found(struct job *job, struct bytes name, bool here);
-/* Adds a wait to a sample. `row` has texts that may be empty: the two session numbers, any text that
- * identifies the wait, the name of a prepared holder, and the description. A prepared transaction
- * has the number 0. */
+/* Adds a wait to a sample. `row` has texts that may be empty: the two session numbers, any text
+ * that identifies the wait, the name of a prepared holder, and the description. A prepared
+ * transaction has the number 0. */
 #define JOB_WAIT_COLUMNS 5
 void job_waits(struct job *job, const char *const row[JOB_WAIT_COLUMNS]);
 

@@ -8,7 +8,8 @@ bool maria_is_listed(const struct mariadb *m, MYSQL_RES *rows, const struct sql_
     for (MYSQL_ROW row; (row = mysql_fetch_row(rows)) != NULL;)
         if (bytes_equal(bytes_of(row[XA_DATA], mysql_fetch_lengths(rows)[XA_DATA]),
                         bytes_of_text(name->text)) &&
-            strcmp(row[XA_BQUAL_LENGTH], "0") == 0 && (!m->is_mysql || strcmp(row[XA_FORMAT], "1") == 0))
+            strcmp(row[XA_BQUAL_LENGTH], "0") == 0 &&
+            (!m->is_mysql || strcmp(row[XA_FORMAT], "1") == 0))
             return true;
     return false;
 }
@@ -47,14 +48,27 @@ void maria_find_fate(struct mariadb *m, struct job *job)
         maria_fail(m, job, false);
 }
 
+/* In a session, max_user_connections is the limit of its own account. */
 static void find_room(struct mariadb *m, struct job *job)
 {
+    struct server_room *room = &job_scan(job)->room;
     MYSQL_RES *rows = maria_query(m, job, "SHOW GLOBAL STATUS LIKE 'Threads_connected'");
     MYSQL_ROW row = rows == NULL ? NULL : mysql_fetch_row(rows);
-    if (row != NULL && row[1] != NULL) {
-        job_scan(job)->room.connections_taken = (uint32_t)strtoul(row[1], NULL, 10);
-        job_scan(job)->room.connections =
-            (uint32_t)maria_number(maria_query(m, job, "SELECT @@max_connections"));
+    const unsigned long taken = row == NULL || row[1] == NULL ? 0 : strtoul(row[1], NULL, 10);
+    mysql_free_result(rows);
+    if (taken == 0)
+        return;
+    rows = maria_query(m, job,
+                       "SELECT * FROM (SELECT @@max_connections most, %lu taken UNION ALL SELECT "
+                       "@@max_user_connections, IF(@@max_user_connections > 0, "
+                       "(SELECT COUNT(*) FROM information_schema.processlist WHERE user = "
+                       "SUBSTRING_INDEX(USER(), '@', 1)), 0)) limits "
+                       "WHERE most > 0 ORDER BY most * 0.875 - taken LIMIT 1",
+                       taken);
+    row = rows == NULL ? NULL : mysql_fetch_row(rows);
+    if (row != NULL) {
+        room->connections = (uint32_t)strtoul(row[0], NULL, 10);
+        room->connections_taken = (uint32_t)strtoul(row[1], NULL, 10);
     }
     mysql_free_result(rows);
 }

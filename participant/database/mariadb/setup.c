@@ -182,8 +182,9 @@ static struct writer sessions_of(const struct sql_name *participant, uint32_t fi
 
 /* Sends all statements in one message, because the server may be far away. The server stops at a
  * session that has just ended, and then gets the remaining statements again. */
-static void kill_sessions(struct mariadb *m, char *ids)
+static void kill_sessions(struct mariadb *m, char *ids, struct job *job)
 {
+    bool is_denied = false;
     struct writer all = {0};
     for (unsigned long long id; (id = strtoull(ids + (*ids == ','), &ids, 10)) != 0;)
         writer_format(&all, "KILL CONNECTION %llu;", id);
@@ -193,7 +194,13 @@ static void kill_sessions(struct mariadb *m, char *ids)
         rest = strchr(rest, ';') + 1;
         for (; succeeded && *rest != '\0'; rest = strchr(rest, ';') + 1)
             succeeded = mysql_next_result(m->conn) == 0;
+        is_denied |= mysql_errno(m->conn) == ER_KILL_DENIED_ERROR;
     }
+    if (is_denied)
+        job_problem(job,
+                    SERVER_SESSIONS_STAY ": let all participants of this database use one account, "
+                                         "with the same host part, or grant this one %s",
+                    m->is_mysql ? "CONNECTION_ADMIN" : "CONNECTION ADMIN");
     writer_free(&all);
 }
 
@@ -201,7 +208,7 @@ static void kill_sessions(struct mariadb *m, char *ids)
 static bool end_peer(struct mariadb *m, const char *locks, char *ids, struct job *job)
 {
     bool gone = strcmp(ids, "0") == 0;
-    kill_sessions(m, ids);
+    kill_sessions(m, ids, job);
     for (int i = 0; i < SERVER_END_POLLS && !gone && job->status == ASSENT_OK; i++) {
         usleep(SERVER_END_POLL_US);
         gone = maria_number(maria_query(m, job,

@@ -2,17 +2,13 @@
  * cannot, because these servers evaluate them for each statement. */
 #include "participant/database/mariadb/session.h"
 
-/* From this version on, MariaDB shows a table's triggers to every user who may write it. */
-#define MARIADB_SHOWING_TRIGGERS 101100
-
 #define IS_OWN_GRANT                                                                               \
     "privilege_type = 'TRIGGER' AND REPLACE(grantee, CHAR(39 USING ascii), '') = CURRENT_USER()"
 
-/* These tables lack the privileges of roles. The answer is then no. */
+/* Only some releases show triggers to a user without that privilege, and an empty list does not
+ * tell which kind this is. These tables lack the privileges of roles. The answer is then no. */
 bool maria_sees_triggers(struct mariadb *m, struct job *job)
 {
-    if (!m->is_mysql && mysql_get_server_version(m->conn) >= MARIADB_SHOWING_TRIGGERS)
-        return true;
     return maria_number(maria_query(
                m, job,
                "SELECT EXISTS (SELECT 1 FROM information_schema.schema_privileges WHERE "

@@ -49,19 +49,28 @@ enum fate pg_find_fate(struct postgresql *pg, struct job *job)
     return fate;
 }
 
-/* The setting reserved_connections exists from PostgreSQL 16 on. */
+/* Of the limits of the server, the database and the login role, it takes the tightest.
+ * The setting reserved_connections exists from PostgreSQL 16 on. */
 static void find_room(struct postgresql *pg, struct job *job)
 {
     struct scan_job *scan = job_scan(job);
-    PGresult *found = pg_query(pg, job,
-                               "SELECT current_setting('max_prepared_transactions'), "
-                               "current_setting('max_connections')::int - "
-                               "current_setting('superuser_reserved_connections')::int - "
-                               "coalesce(current_setting('reserved_connections', true), '0')::int, "
-                               "sum(pg_stat_get_db_numbackends(oid)) FROM pg_database",
-                               NULL);
-    if (found == NULL)
+    PGresult *found = pg_query(
+        pg, job,
+        "SELECT current_setting('max_prepared_transactions'), * FROM (SELECT "
+        "current_setting('max_connections')::int - "
+        "current_setting('superuser_reserved_connections')::int - "
+        "coalesce(current_setting('reserved_connections', true), '0')::int, "
+        "sum(pg_stat_get_db_numbackends(oid)) FROM pg_database "
+        "UNION ALL SELECT datconnlimit, pg_stat_get_db_numbackends(oid) FROM pg_database WHERE "
+        "datname = current_database() "
+        "UNION ALL SELECT rolconnlimit, (SELECT count(*) FROM pg_stat_activity WHERE usesysid = "
+        "r.oid) FROM pg_roles r WHERE rolname = session_user AND rolconnlimit > 0"
+        ") limits (most, taken) WHERE most > 0 ORDER BY most - most / 8 - taken LIMIT 1",
+        NULL);
+    if (PQntuples(found) == 0) {
+        PQclear(found);
         return;
+    }
     scan->room.slots = (uint32_t)strtoul(PQgetvalue(found, 0, 0), NULL, 10);
     scan->room.connections = (uint32_t)strtoul(PQgetvalue(found, 0, 1), NULL, 10);
     scan->room.connections_taken = (uint32_t)strtoul(PQgetvalue(found, 0, 2), NULL, 10);

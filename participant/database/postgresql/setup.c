@@ -196,7 +196,9 @@ bool pg_mark(struct connection *c, const char *token)
 #define SESSIONS                                                                                   \
     "FROM pg_stat_activity WHERE starts_with(application_name, $1) AND usename = session_user "    \
     "AND pid <> pg_backend_pid()"
-#define END_SESSIONS "SELECT pg_terminate_backend(pid) " SESSIONS
+/* Only the login role may end its sessions, and a default role takes its place in each of them. */
+#define AS_LOGIN_ROLE " AND set_config('role', 'none', true) IS NOT NULL"
+#define END_SESSIONS  "SELECT pg_terminate_backend(pid) " SESSIONS AS_LOGIN_ROLE
 
 static void name_session(const struct connection *c, uint32_t index, char out[ASSENT_BRANCH_TEXT])
 {
@@ -212,11 +214,12 @@ void pg_end_sessions(struct connection *c, uint32_t index, bool all, struct job 
 }
 
 /* Returns whether the peer's sessions are gone. An error must not stop the scan. */
-static bool end_peer(struct postgresql *pg, const struct sql_name *peer)
+static bool end_peer(struct postgresql *pg, const struct sql_name *peer, struct job *job)
 {
     struct job aside = {0};
     PGresult *ended =
-        pg_query(pg, &aside, "SELECT array_agg(pid), count(pg_terminate_backend(pid)) " SESSIONS,
+        pg_query(pg, &aside,
+                 "SELECT array_agg(pid), count(pg_terminate_backend(pid)) " SESSIONS AS_LOGIN_ROLE,
                  peer->text);
     bool gone = ended != NULL && PQgetisnull(ended, 0, 0);
     for (int i = 0; i < SERVER_END_POLLS && !gone && aside.status == ASSENT_OK; i++) {
@@ -224,6 +227,11 @@ static bool end_peer(struct postgresql *pg, const struct sql_name *peer)
         gone = pg_rows(pg, &aside, "SELECT FROM pg_stat_activity WHERE pid = ANY ($1::int[])",
                        PQgetvalue(ended, 0, 0)) == 0;
     }
+    if (aside.status == ASSENT_SQL_FAILED)
+        job_problem(job,
+                    SERVER_SESSIONS_STAY
+                    " (%.120s): grant pg_signal_backend to the participant's role",
+                    aside.detail);
     PQclear(ended);
     return gone;
 }
@@ -231,7 +239,7 @@ static bool end_peer(struct postgresql *pg, const struct sql_name *peer)
 void pg_visit_sessions(struct connection *c, const struct sql_name *peer, struct job *job)
 {
     if (job_scan(job)->sessions.ends)
-        job_scan(job)->sessions.found = !end_peer(pg_of(c), peer);
+        job_scan(job)->sessions.found = !end_peer(pg_of(c), peer, job);
     else
         job_scan(job)->sessions.found =
             pg_rows(pg_of(c), job, "SELECT " SESSIONS " AND datname = current_database()",
@@ -303,6 +311,18 @@ static void inspect_wal_functions(struct postgresql *pg, struct job *job, const 
     PQclear(result);
 }
 
+/* A default role would not see what the login role's own sessions wait for. */
+static void inspect_replica_waits(struct postgresql *pg, struct job *job)
+{
+    if (pg_rows(pg, job,
+                "SET LOCAL ROLE NONE; SELECT FROM pg_stat_activity WHERE wait_event = 'SyncRep' "
+                "AND query_start < now() - interval '3 s'",
+                NULL) > 0)
+        job_problem(job, "commits wait for a synchronous replica that does not answer, so a "
+                         "takeover would not help: compare pg_stat_replication with "
+                         "synchronous_standby_names, and bring the replica back");
+}
+
 void pg_inspect(struct connection *c, struct job *job, struct facts *out)
 {
     struct postgresql *pg = pg_of(c);
@@ -318,8 +338,9 @@ void pg_inspect(struct connection *c, struct job *job, struct facts *out)
         return;
     if (*PQgetvalue(is, 0, 0) == 't')
         job_problem(job, "max_prepared_transactions is 0: run \"ALTER SYSTEM SET "
-                         "max_prepared_transactions = 1000\" as a superuser, and restart the "
-                         "server");
+                         "max_prepared_transactions = 1000\" as a superuser and restart, first on "
+                         "every replica and then on this server. A replica with a lower value "
+                         "stops replaying");
     if (*PQgetvalue(is, 0, 1) == 't')
         job_problem(job, "fsync is off, so a power failure could lose prepared transactions: run "
                          "\"ALTER SYSTEM SET fsync = on\" and reload the server");
@@ -332,6 +353,7 @@ void pg_inspect(struct connection *c, struct job *job, struct facts *out)
     if (*PQgetvalue(is, 0, 3) == 't')
         job_problem(job, "default_transaction_read_only is on, as on a demoted primary: connect to "
                          "the primary, or turn the setting off");
+    inspect_replica_waits(pg, job);
     inspect_wal_functions(pg, job, PQgetvalue(is, 0, 4));
     const char *journal = c->setup->journal.text;
     const int schema_len = (int)strcspn(journal, ".");

@@ -169,8 +169,8 @@ def a_parameter_for_the_current_time_runs_alone():
 
 
 def main():
-    if DATABASES == ["blind"]:
-        require("depot", INSERT.replace("@", "entry"), False)
+    if DATABASES[0] == "blind":
+        require(DATABASES[1], INSERT.replace("@", "entry"), False)
         return
     column("ledger", "CREATE FUNCTION idle() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END'")
     for database in DATABASES:

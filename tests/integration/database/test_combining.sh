@@ -41,10 +41,11 @@ for seed in ${SEEDS:-$SAMPLE}; do
 done
 observers() { env WORK="$WORK" DEADLINE="$DEADLINE" /usr/bin/python3 -B "$(dirname "$0")/observers.py" "$gateway_url" "$@"; }
 ok 'only tables that cannot observe a group are combined' observers "${databases[@]}"
-if [ -n "${MYSQL_BIN-}" ]; then
-    depot_root 'REVOKE TRIGGER ON bank.* FROM app@localhost' && end_sessions depot
-    ok 'nor are those of MySQL if the participant cannot see their triggers' observers blind
-fi
+for db in "${databases[@]:1}"; do
+    "${db}_root" 'REVOKE TRIGGER ON bank.* FROM app@localhost' && end_sessions "$db"
+    ok "nor are those of $db if the participant may not see their triggers" observers blind "$db"
+done
+shop_root 'GRANT TRIGGER ON bank.* TO app@localhost' && end_sessions shop
 like 'the metrics show groups, splits and reasons' "$(curl -s "$gateway_url/metrics" | grep ^assent_gateway_)" \
     'groups_total [1-9]' 'splits_total.reason="member". [1-9]' 'uncombined_total.reason="deadline". [1-9]'
 like 'a wrong header is refused' "$(curl -s -X PUT -H 'Assent-Combine: often' --json '{"ops": [{"op": "delete", "key": "k"}]}' \

@@ -3,7 +3,7 @@
 
 #define WAIT_US    (SQL_BRANCH_WAIT_MS * UINT64_C(1000))
 #define DECIDED_US 50000u /* Without faults, rows are unlocked this soon after the decision. */
-#define ANSWER_US  (4 * SECOND_US) /* Without faults, a waiting participant is answered this soon. */
+#define ANSWER_US  (4 * SECOND_US) /* Without faults, a participant is answered this soon. */
 #define ORPHAN_US  ((BRANCH_MS + 2500) * UINT64_C(1000)) /* Two recovery scans may be needed. */
 
 struct share *share_of(const struct txid *txid, node_id node)

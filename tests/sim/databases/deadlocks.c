@@ -1,6 +1,6 @@
 /* Blocks that lock rows in any order, wait, and report to the participants through a gateway's real
  * search. The servers' lock tables are modelled here, so the oracle knows the true wait-for graph.
- * Every cycle must end, and only the youngest block of a cycle between the databases is a victim. */
+ * Every cycle must end, and a victim must be the youngest block of a cycle between databases. */
 #include "lib/protocol/sql/deadlock.h"
 #include "tests/sim/databases/world.h"
 
@@ -64,15 +64,16 @@ static bool waits_for(const struct request *waiter, const struct request *holder
 
 static struct request *wait_of(const struct block *b)
 {
-    EACH_REQUEST (waiter)
-        EACH_REQUEST (holder)
-            if (waiter->block == b && waits_for(waiter, holder))
-                return waiter;
+    EACH_REQUEST(waiter)
+    EACH_REQUEST(holder)
+    if (waiter->block == b && waits_for(waiter, holder))
+        return waiter;
     return NULL;
 }
 
 /* Looks for a path to `to`. `sides` has a bit for each database on the path so far, and must end as
- * `wanted`. A path between the databases must not pass a younger block. */
+ * `wanted`. A path must not change its database at a younger block. Within one database, such a
+ * block passes for a plain session until it has reported. */
 /* NOLINTNEXTLINE(misc-no-recursion): a path has at most ACTORS blocks. */
 static bool reaches(const struct block *from, const struct block *to, unsigned sides,
                     unsigned wanted, int depth)
@@ -81,9 +82,11 @@ static bool reaches(const struct block *from, const struct block *to, unsigned s
     if (wait == NULL || depth == ACTORS || (1U << wait->side & wanted) == 0)
         return false;
     sides |= 1U << wait->side;
-    EACH_REQUEST (r) {
-        const bool is_younger = r->block->reports && txid_compare(&r->block->id, &to->id) > 0;
-        if (waits_for(wait, r) && !(is_younger && wanted == 3) &&
+    EACH_REQUEST(r)
+    {
+        const struct request *next = waits_for(wait, r) ? wait_of(r->block) : NULL;
+        const bool is_younger = txid_compare(&r->block->id, &to->id) > 0;
+        if (next != NULL && !(is_younger && next->side != r->side) &&
             (r->block == to ? sides == wanted : reaches(r->block, to, sides, wanted, depth + 1)))
             return true;
     }
@@ -99,14 +102,17 @@ void deadlocks_sample(enum side side, struct job *job)
     for (const struct block *b = locks.latest; b != NULL && !names; b = b->earlier)
         if (b->is_prepared[side] && !b->has_ended)
             writer_raw(&sample->prepared, &b->branch[side], sizeof(struct sql_name));
-    EACH_REQUEST (waiter) {
-        EACH_REQUEST (holder) {
+    EACH_REQUEST(waiter)
+    {
+        EACH_REQUEST(holder)
+        {
             if (waiter->side != side || !waits_for(waiter, holder))
                 continue;
-            struct lock_wait wait = {waiter->block->session[side], holder->block->session[side],
-                                     waiter->number, .is_prepared = holder->block->is_prepared[side]};
+            const struct block *b = holder->block;
+            struct lock_wait wait = {waiter->block->session[side], b->session[side], waiter->number,
+                                     .is_prepared = b->is_prepared[side]};
             if (wait.is_prepared && names)
-                wait.holder_name = holder->block->branch[side];
+                wait.holder_name = b->branch[side];
             if (!names)
                 wait.instance += holder->number << 32;
             writer_raw(&sample->waits, &wait, sizeof wait);
@@ -124,17 +130,17 @@ static uint64_t think_us(void)
     return below(one_in(12) ? 3 * SECOND_US : one_in(2) ? 600000 : 20000);
 }
 
-/* Removes one request of the block, or with 0 all, and wakes the blocks that now have their lock. */
+/* Removes one request of the block, or with 0 all, and wakes those that now have their lock. */
 static void release(const struct block *b, uint64_t number)
 {
     struct block *waiting[REQUESTS];
     int n = 0, kept = 0;
-    EACH_REQUEST (r)
-        if (r->block != b && wait_of(r->block) == r)
-            waiting[n++] = r->block;
-    EACH_REQUEST (r)
-        if (r->block != b || (number != 0 && r->number != number))
-            locks.request[kept++] = *r;
+    EACH_REQUEST(r)
+    if (r->block != b && wait_of(r->block) == r)
+        waiting[n++] = r->block;
+    EACH_REQUEST(r)
+    if (r->block != b || (number != 0 && r->number != number))
+        locks.request[kept++] = *r;
     locks.requests = kept;
     locks.changed_us = NOW_US;
     while (n-- > 0)
@@ -164,7 +170,8 @@ static void end(void *block)
 /* The application has a lock timeout, returns to a savepoint, and tries again or continues. */
 static void time_out(void *number)
 {
-    EACH_REQUEST (r) {
+    EACH_REQUEST(r)
+    {
         struct block *b = r->block;
         if (r->number == (uintptr_t)number && wait_of(b) == r) {
             b->retries = one_in(2) && NOW_US < locks.until_us;
@@ -184,8 +191,8 @@ static void check_locally(void *block)
         end(block);
 }
 
-/* The last lock can be one for which a prepare waits, after the other database has prepared. Nothing
- * names such a holder in MariaDB if several are prepared, but its branch timeout ends it. */
+/* The last lock can be one for which a prepare waits, after the other database has prepared.
+ * Nothing names such a holder in MariaDB if several are prepared, so its timeout ends it. */
 static void prepare(struct block *b, enum side side)
 {
     b->is_prepared[side] = true;
@@ -206,7 +213,8 @@ static void step(void *block)
                                  one_in(5)};
     b->steps -= !b->retries;
     b->retries = false;
-    EACH_REQUEST (r) {
+    EACH_REQUEST(r)
+    {
         if (r->block == b && r->side == side && r->row == next.row) {
             testbed_after(think_us(), step, b);
             return;
@@ -220,8 +228,8 @@ static void step(void *block)
         testbed_after(think_us(), step, b);
         return;
     }
-    EACH_REQUEST (r)
-        r->block->may_be_victim |= reaches(r->block, r->block, 0, 3, 0);
+    EACH_REQUEST(r)
+    r->block->may_be_victim |= reaches(r->block, r->block, 0, 3, 0);
     testbed_after(3 * SECOND_US, check_locally, b);
     if (one_in(3)) /* NOLINTNEXTLINE(performance-no-int-to-ptr) */
         testbed_after(below(3 * SECOND_US / 2), time_out, (void *)(uintptr_t)next.number);
@@ -249,8 +257,8 @@ static void on_answer(struct call *call)
 {
     struct round *r = call->arg;
     const enum side side = bed.process[call->read.config.replica[0]].side;
-    r->block->stamp[side] =
-        deadlock_add(&r->search, (node_id)(side + 1), value_of(call->read.results), NOW_US - r->began_us);
+    r->block->stamp[side] = deadlock_add(&r->search, (node_id)(side + 1),
+                                         value_of(call->read.results), NOW_US - r->began_us);
     if (--r->awaited == 0)
         testbed_after(latency_us(), take_verdict, r);
 }

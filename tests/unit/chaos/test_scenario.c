@@ -343,9 +343,9 @@ static void round_trips_are_rounded_as_they_were_measured(void **state)
 static void a_scenario_that_is_written_is_read_as_the_same(void **state)
 {
     struct fixture *f = *state;
-    static const char *const shipped[] = {"calm",     "crowd",       "long",     "lost-leader",
-                                          "mix",      "multihoming", "outage",   "partial",
-                                          "services", "application", "survival", "hot-row", "deadlocks"};
+    static const char *const shipped[] = {
+        "calm",    "crowd",    "long",        "lost-leader", "mix",     "multihoming", "outage",
+        "partial", "services", "application", "survival",    "hot-row", "deadlocks"};
     for (size_t i = 0; i <= sizeof shipped / sizeof shipped[0]; i++) {
         char path[64], *text = NULL;
         size_t size = 0;

@@ -178,6 +178,16 @@ static void urls_of_other_drivers_are_translated(void **state)
         {"postgres://app@/bank?host=/run&sslmode=require",
          "postgresql://app@/bank?host=/run&sslmode=require"},
         {"postgresql+psycopg2://app@h/bank", "postgresql://app@h/bank"},
+        {"jdbc:postgresql://h/d?options=-c%20a=b+-c+c=d",
+         "postgresql://h/d?options=%20-c%20a%3Db%20-c%20c%3Dd"},
+        {"postgresql://h/d?options=-c+TimeZone%3D+2",
+         "postgresql://h/d?options=%20-c%20TimeZone%3D+2"},
+        {"postgresql://h/d?schema=My%20Shop",
+         "postgresql://h/d?options=%20-csearch_path%3D%22My%5C%20Shop%22"},
+        {"postgresql://h/d?sslmode=require&sslaccept=strict&sslcert=ca.pem",
+         "postgresql://h/d?sslmode=require&sslrootcert=ca.pem&sslmode=verify-full"},
+        {"postgresql://h/d?sslaccept=accept_invalid_certs", "postgresql://h/d"},
+        {"postgresql://h/d?sslcert=own.pem", "postgresql://h/d?sslcert=own.pem"},
         {"jdbc:postgresql://h/bank?user=app&ssl=true&currentSchema=shop&ApplicationName=x",
          "postgresql://h/bank?sslmode=verify-full&user=app&options=%20-csearch_path%3Dshop"}};
     struct mariadb_url url;
@@ -193,6 +203,11 @@ static void urls_of_other_drivers_are_translated(void **state)
     assert_true(url.tls == TLS_REQUIRED && strcmp(url.user, "app") == 0);
     assert_true(mariadb_url_read("mysql+pymysql://h/d?charset=utf8mb4&unix_socket=/s", &url));
     assert_string_equal(url.socket, "/s");
+    assert_true(mariadb_url_read("mysql://h/d?sslaccept=accept_invalid_certs", &url) &&
+                url.tls == TLS_REQUIRED);
+    assert_true(mariadb_url_read("mysql://h/d?sslaccept=strict&sslcert=ca.pem", &url));
+    assert_true(url.tls == TLS_VERIFIED && url.ssl_cert == NULL &&
+                strcmp(url.ssl_ca, "ca.pem") == 0);
     assert_non_null(strstr(database_url_refusal("mysql://h/d?sslMode=maybe"), "sslMode"));
 }
 

@@ -1,4 +1,4 @@
-/* How long takeovers, drains and ordered commits last, in simulated time, if the database is far away. */
+/* How long takeovers, drains and ordered commits last in simulated time, with a far database. */
 #define ASSENT_MUTANTS 1
 
 #include <setjmp.h>
@@ -105,7 +105,7 @@ static void start(node_id standby)
     sim_run_for(&rig.sim, 10 * SECOND_US);
 }
 
-/* Returns how long it takes until the condition holds, or at most fifteen seconds. It ends the run. */
+/* Returns how long it takes until the condition holds, or at most 15 s. It ends the run. */
 static uint64_t time_until(bool (*holds)(void))
 {
     const uint64_t began_us = rig.sim.now_us;
@@ -263,7 +263,7 @@ static uint64_t wait_for_stuck_database_us(void)
     return us;
 }
 
-/* The ledger's successor inherits two commits. The shop waits for one, and the other for the shop. */
+/* A successor inherits two commits. The shop waits for one, and the other for the shop. */
 static uint64_t wait_for_waiting_successor_us(void)
 {
     start(STANDBY);

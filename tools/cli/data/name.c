@@ -27,13 +27,15 @@ bool name_is_meant(const char *word)
 
 static void weigh(const struct node_answers *answers, struct name_finding *out)
 {
-    int unused = 0, unknown = 0, quorum = COORDINATORS_MAX + 1;
+    int unused = 0, unknown = 0, quorum = COORDINATORS_MAX + 1, answered = 0;
     for (size_t i = 0; i < answers->n && out->fate != NAME_COMMITTED; i++) {
         struct name_answer a;
         if (answers->answer[i].status != ASSENT_OK ||
             !name_answer_decode(blob_bytes(answers->answer[i].body), &a))
             continue;
         unknown += a.fate == NAME_UNKNOWN;
+        out->has_answer = true;
+        out->has_quorum = ++answered >= a.quorum;
         if (a.fate == NAME_UNUSED) {
             unused++;
             quorum = a.quorum;
@@ -75,6 +77,12 @@ const char *name_without_txid(const struct name_finding *finding)
 {
     if (finding->fate == NAME_UNUSED)
         return "no transaction has committed this branch, and none can";
+    if (!finding->has_answer)
+        return "no coordinator has answered, so this branch may have committed: run 'assent "
+               "status'";
+    if (!finding->has_quorum)
+        return "too few coordinators have answered, so this branch may have committed: run 'assent "
+               "status'";
     if (finding->fate == NAME_UNKNOWN)
         return "the coordinators cannot tell whether a transaction has committed this branch";
     return "the coordinators that have answered know of no transaction that has recently committed "

@@ -8,6 +8,7 @@
 struct name_finding {
     /* NAME_UNUSED is the word of a quorum. NAME_OPEN also stands for too few answers. */
     enum name_fate fate;
+    bool has_answer, has_quorum; /* One coordinator has answered, or enough of them. */
     bool has_txid;
     bool is_branch; /* An aborted transaction may then leave it to another one. */
     struct txid txid;

@@ -49,7 +49,8 @@ void doctor_look_at_locks(const struct command_call *call, const struct checkup 
     bool has_long_wait = false;
     int databases = 0;
     for (int i = 0; i < cluster->nodes; i++)
-        databases += cluster_has_database(&cluster->node[i]) && !cluster_is_standby(&cluster->node[i]);
+        databases +=
+            cluster_has_database(&cluster->node[i]) && !cluster_is_standby(&cluster->node[i]);
     EACH_NODE (node, c->state) {
         has_long_wait |= node->database_lock_wait_ms >= LONG_WAIT_MS;
         if (node->database_waits_obstacle != NULL && databases > 1)

@@ -114,8 +114,9 @@ static bool read_report(struct round *round, json_t *json, struct refusal *no)
             return false;
     snprintf(round->report.label, sizeof round->report.label, "%s", label);
     describe_sessions(round);
-    round->report.block = txid_make(admin_cluster_ms(round->request->gateway->db) - (uint64_t)age_ms,
-                                    WAITS_BLOCK_ROUTE, random_bits());
+    round->report.block =
+        txid_make(admin_cluster_ms(round->request->gateway->db) - (uint64_t)age_ms,
+                  WAITS_BLOCK_ROUTE, random_bits());
     return token == NULL || read_token(round, token, no);
 }
 
@@ -219,7 +220,8 @@ void block_reports_post(struct request *r)
     struct refusal no;
     *round = (struct round){r, admin_view(r->gateway->db)->cluster, .began_us = clock_now_us(),
                             .awaited = 1};
-    json_t *json = json_loadb((const char *)r->body.data, r->body.len, JSON_REJECT_DUPLICATES, NULL);
+    json_t *json =
+        json_loadb((const char *)r->body.data, r->body.len, JSON_REJECT_DUPLICATES, NULL);
     const bool is_valid = read_report(round, json, &no);
     json_decref(json);
     if (!is_valid) {

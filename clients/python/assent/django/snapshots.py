@@ -20,7 +20,8 @@ from .wrappers import Wrapper, in_test_case
 
 ADDRESS_OPTIONS = ("service", "read_default_file", "unix_socket")
 DATABASE_NAME = {"postgresql": "pg_catalog.current_database()", "mysql": "DATABASE()"}
-IS_REPLICA = {"postgresql": "pg_catalog.pg_is_in_recovery()", "mysql": "@@read_only + 0"}
+IS_REPLICA = {"postgresql": "pg_catalog.pg_is_in_recovery()",  # From MariaDB 12 on, these settings are words.
+              "mysql": "CONCAT(@@read_only) NOT IN ('0', 'OFF') OR CONCAT(@@innodb_read_only) NOT IN ('0', 'OFF')"}
 
 
 @contextmanager

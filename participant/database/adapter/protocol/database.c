@@ -119,7 +119,8 @@ const struct backend_ops database_ops = {
                .pause_doublings = 6,
                .has_journal = true,
                .has_pool = true},
-    .reads = BACKEND_READ(OP_FINISHED) | BACKEND_READ(OP_MENDED) | BACKEND_READ(OP_POINT) | BACKEND_READ(OP_WAITS),
+    .reads = BACKEND_READ(OP_FINISHED) | BACKEND_READ(OP_MENDED) | BACKEND_READ(OP_POINT) |
+             BACKEND_READ(OP_WAITS),
     .start = start,
     .confirmed = successor_confirmed,
     .read = read_ops,

@@ -164,7 +164,9 @@ static bool has_ended(const struct adapter *a, const struct txid *txid)
 void inquiry_order(struct adapter *a, const struct applied *question, node_id relay)
 {
     struct transaction *t = transactions_find(a, &question->txid);
-    const bool is_decided = question->step == APPLIED_ASK || MUTANT(ORDER_EARLY_QUESTION_ANSWERED);
+    bool is_decided = question->step == APPLIED_ASK;
+    if (MUTANT(ORDER_EARLY_QUESTION_ANSWERED))
+        is_decided = true;
     if (t != NULL && t->state != TXN_FINISHED) {
         t->inquiry.waiter = question->waiter;
         t->inquiry.relay = relay;

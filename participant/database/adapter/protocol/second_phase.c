@@ -191,8 +191,9 @@ static void tell(struct adapter *a, struct transaction *t)
         timer_set(&a->timers, &t->timer, t->not_before_us);
         return;
     }
-    if (t->outcome.kind == OUTCOME_COMMITTED && !MUTANT(ORDER_IGNORED) &&
-        commit_order_delays(a, &t->order, &t->head.txid)) {
+    if (MUTANT(ORDER_IGNORED))
+        t->order.awaited = 0;
+    if (t->outcome.kind == OUTCOME_COMMITTED && commit_order_delays(a, &t->order, &t->head.txid)) {
         timer_set(&a->timers, &t->timer, t->order.ask_us);
         return;
     }

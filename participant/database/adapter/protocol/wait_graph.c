@@ -73,8 +73,9 @@ static int parties_of(struct adapter *a, uint64_t session, const struct sql_name
     const struct piece *piece = transactions_piece(a, name);
     const struct running_block *b = running_blocks_with(a, session, name);
     int n = 0;
-    if (b != NULL && b->first_us <= a->wait_graph->asked_us &&
-        (session != 0 ? piece == NULL : !MUTANT(DEADLOCK_IGNORES_BRANCHES)))
+    if (MUTANT(DEADLOCK_IGNORES_BRANCHES) && session == 0)
+        b = NULL;
+    if (b != NULL && b->first_us <= a->wait_graph->asked_us && (session == 0 || piece == NULL))
         out[n++] = (struct party){b->report.block, b->report.session};
     if (piece != NULL)
         out[n++] = (struct party){.vertex = piece->transaction->head.txid};
@@ -175,7 +176,9 @@ static const struct edge *current_edges(const struct adapter *a, size_t *n)
 
 static bool is_proven(const struct adapter *a, const struct edge *edge, const struct party *party)
 {
-    if (!waits_is_block(&party->vertex) || MUTANT(DEADLOCK_SESSION_NOT_PROVEN))
+    if (MUTANT(DEADLOCK_SESSION_NOT_PROVEN))
+        return true;
+    if (!waits_is_block(&party->vertex))
         return true;
     const struct running_block *b = running_blocks_find(a, &party->vertex, party->session);
     return b != NULL && b->proven_us >= edge->since_us;
@@ -262,6 +265,16 @@ static struct blocker blocker_of(const struct adapter *a, const struct edge *edg
     return blocker;
 }
 
+static struct txn_context waiter_context(const struct edge *edge, const struct running_block *b)
+{
+    struct txn_context waiter = {0};
+    if (b != NULL)
+        memcpy(waiter.label, b->report.label, sizeof waiter.label);
+    else
+        snprintf(waiter.label, sizeof waiter.label, "session %" PRIu64, edge->wait->waiter);
+    return waiter;
+}
+
 /* The recorder has its own entries for the statements of Assent's transactions. */
 bool wait_graph_next_wait(const struct adapter *a, size_t *index, struct activity *out)
 {
@@ -278,15 +291,11 @@ bool wait_graph_next_wait(const struct adapter *a, size_t *index, struct activit
                                  .stage = STAGE_ROW_LOCK,
                                  .status = ASSENT_PENDING,
                                  .sampled = true,
+                                 .context = waiter_context(edge, b),
                                  .blocker = blocker_of(a, last)};
         out->spent_us[STAGE_ROW_LOCK] = us_clamped(a->now_us - edge->since_us);
-        if (b != NULL) {
+        if (b != NULL)
             out->client = b->client;
-            memcpy(out->context.label, b->report.label, sizeof out->context.label);
-        } else {
-            snprintf(out->context.label, sizeof out->context.label, "session %" PRIu64,
-                     edge->wait->waiter);
-        }
         return true;
     }
     return false;

@@ -2,7 +2,7 @@
  * server's lock waits while blocks report or statements are slow, and answers each report at once
  * from the last sample. It never cancels anything.
  *
- *   L2  A wait has lasted from one sample to another only if the server identifies it as the same. */
+ *   L2  A wait has lasted between two samples only if the server identifies it as the same. */
 #ifndef PARTICIPANT_DATABASE_ADAPTER_PROTOCOL_WAIT_GRAPH_H
 #define PARTICIPANT_DATABASE_ADAPTER_PROTOCOL_WAIT_GRAPH_H
 

@@ -20,7 +20,9 @@ static bool is_supported(const struct adapter *a)
  * has the transaction when the question arrives. */
 void commit_order_ask_early(struct adapter *a, struct transaction *t)
 {
-    if (t->order.awaited == 0 || !is_supported(a) || MUTANT(ORDER_NOT_ASKED_EARLY))
+    if (MUTANT(ORDER_NOT_ASKED_EARLY))
+        return;
+    if (t->order.awaited == 0 || !is_supported(a))
         return;
     t->order.is_asked = true;
     effect_send(a->effects, addr_node(t->head.home.node),
@@ -49,16 +51,19 @@ bool commit_order_delays(struct adapter *a, struct order_wait *wait, const struc
         wait->until_us = a->now_us + ORDER_WAIT_US;
         wait->ask_us = a->now_us + (wait->is_asked ? ORDER_REPEAT_US : 0);
     }
-    if (a->now_us >= wait->until_us && !MUTANT(ORDER_WAITS_FOREVER)) {
+    if (MUTANT(ORDER_WAITS_FOREVER))
+        wait->until_us = UINT64_MAX;
+    if (a->now_us >= wait->until_us) {
         give_up(a, wait, txid);
         return false;
     }
     if (a->now_us < wait->ask_us)
         return true;
     wait->ask_us = a->now_us + ORDER_REPEAT_US;
-    if (!(MUTANT(ORDER_ASKS_ONCE) && wait->is_asked))
-        context_tell_coordinators(
-            a, applied_msg(&(struct applied){APPLIED_ASK, *txid, a->config.self, wait->awaited}));
+    if (MUTANT(ORDER_ASKS_ONCE) && wait->is_asked)
+        return true;
+    context_tell_coordinators(
+        a, applied_msg(&(struct applied){APPLIED_ASK, *txid, a->config.self, wait->awaited}));
     return true;
 }
 

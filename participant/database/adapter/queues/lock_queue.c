@@ -56,7 +56,9 @@ void lock_queue_reduce(struct sample_job *sample)
                 fewest = ahead;
             }
         }
-        if (fewest > 0 && !MUTANT(DEADLOCK_IGNORES_QUEUES))
+        if (MUTANT(DEADLOCK_IGNORES_QUEUES))
+            fewest = 0;
+        if (fewest > 0)
             writer_raw(&kept, nearest, sizeof *nearest);
         at += own.n;
     }
@@ -72,7 +74,9 @@ static const struct sql_name *common_name(const struct sample_job *a, const stru
         if (b->prepared.len == 0 ||
             memmem(b->prepared.data, b->prepared.len, &name[i], sizeof *name) == NULL)
             continue;
-        if (found != NULL && !MUTANT(DEADLOCK_GUESSES_BRANCH))
+        if (MUTANT(DEADLOCK_GUESSES_BRANCH))
+            found = NULL;
+        if (found != NULL)
             return NULL;
         found = &name[i];
     }

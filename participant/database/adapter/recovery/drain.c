@@ -60,7 +60,9 @@ static bool may_move(struct adapter *a, bool answers)
 
 void drain_follow_map(struct adapter *a)
 {
-    if (context_is_draining(a) && a->drain->file != file_of(a) && !MUTANT(DRAIN_AWAITS_SCAN))
+    if (MUTANT(DRAIN_AWAITS_SCAN))
+        return;
+    if (context_is_draining(a) && a->drain->file != file_of(a))
         scan_schedule_in(a, 0);
 }
 
@@ -69,13 +71,18 @@ void drain_scan_ended(struct adapter *a)
     struct drain *d = a->drain;
     const struct drain_order order = context_drain_order(a);
     const bool answers = restore_point_server_is_usable(a);
+    uint64_t lasts_us = LASTS_US;
+    if (MUTANT(DRAIN_ENDS_EARLY))
+        lasts_us = QUIET_US;
+    if (MUTANT(DRAIN_NEEDS_NO_QUIET))
+        d->is_quiet = true;
     if (answers)
         d->answered_us = a->now_us;
     if (!order.drained || order.moves || !answers || !ownership_is_owner(a))
         d->ends_us = 0;
     else if (d->ends_us == 0 || d->file != file_of(a))
-        d->ends_us = a->now_us + (MUTANT(DRAIN_ENDS_EARLY) ? QUIET_US : LASTS_US);
-    else if (!d->is_quiet && !MUTANT(DRAIN_NEEDS_NO_QUIET))
+        d->ends_us = a->now_us + lasts_us;
+    else if (!d->is_quiet)
         d->ends_us = MAX(d->ends_us, a->now_us + QUIET_US);
     d->is_quiet = count_unfinished(a, false) == 0;
     d->file = file_of(a);

@@ -34,8 +34,10 @@ static struct blob *manifest_of(const struct adapter *a, struct transaction *t)
                                                             : (int)strcspn(piece->proof.text, "/"),
                      piece->proof.text, sql_id_attach((struct sql_key){"/"}, id).text);
         const size_t len = strlen(detail);
-        if (t->order.awaited != 0 && !MUTANT(ORDER_NOT_IN_MANIFEST))
+        if (t->order.awaited != 0)
             snprintf(detail + len, sizeof detail - len, "<%u", t->order.awaited);
+        if (MUTANT(ORDER_NOT_IN_MANIFEST))
+            detail[len] = '\0';
         struct manifest_entry entry = {t->head.txid, a->config.self, piece->id,
                                        bytes_of_text(detail)};
         manifest_write(&w, &entry);

@@ -111,7 +111,9 @@ static const char *standby_obstacle(const struct adapter *a)
     const struct peer_candidate *owner = owner_of(a);
     if (owner == NULL)
         return "the active cluster file does not have it as a standby: run 'assent apply'";
-    const bool is_strict = reports(a, owner, CANDIDATE_UNFIT) || MUTANT(STANDBY_SEEMS_SILENT);
+    bool is_strict = reports(a, owner, CANDIDATE_UNFIT);
+    if (MUTANT(STANDBY_SEEMS_SILENT))
+        is_strict = true;
     if (scan_schedule_age_us(a) > (is_strict ? SHARED_VALID_US : SCAN_VALID_US))
         return NO_ANSWER;
     if (MUTANT(STANDBY_UNVERIFIED))
@@ -197,6 +199,13 @@ static void set_verified(struct adapter *a, bool verified)
     ownership_store(a, record);
 }
 
+/* An inspection would make this standby seem silent too. */
+static void stop_inspecting(struct adapter *a)
+{
+    if (!MUTANT(STANDBY_KEEPS_INSPECTING))
+        scan_schedule_abandon(a);
+}
+
 void standby_health_hear(struct adapter *a, const struct msg *m)
 {
     struct candidate_report report;
@@ -220,8 +229,8 @@ void standby_health_hear(struct adapter *a, const struct msg *m)
     if (!missed && peer == owner_of(a) && misses_working_owner(a, peer))
         standby_health_report(a);
     const bool turns_unfit = was_fit && report.fitness == CANDIDATE_UNFIT;
-    if (peer == owner_of(a) && turns_unfit && !MUTANT(STANDBY_KEEPS_INSPECTING))
-        scan_schedule_abandon(a); /* An inspection would make this standby seem silent too. */
+    if (peer == owner_of(a) && turns_unfit)
+        stop_inspecting(a);
     if (peer == owner_of(a) && (turns_unfit || (report.fitness == CANDIDATE_FIT && !was_fit)))
         scan_schedule_in(a, 0);
 }
@@ -237,8 +246,8 @@ void standby_health_scan_begins(struct adapter *a, struct job *scan)
     const struct peer_candidate *owner = owner_of(a);
     if (owner != NULL && reports(a, owner, CANDIDATE_FIT))
         job_scan(scan)->sessions = (struct session_work){.node = owner->report.node};
-    if (owner != NULL && reports(a, owner, CANDIDATE_UNFIT) && !MUTANT(STANDBY_INSPECTS_AGAIN))
-        job_scan(scan)->urgent = true;
+    if (!MUTANT(STANDBY_INSPECTS_AGAIN))
+        job_scan(scan)->urgent |= owner != NULL && reports(a, owner, CANDIDATE_UNFIT);
     if (MUTANT(OWNER_LEAVES_SESSIONS))
         return;
     EACH_PEER (peer, a)

@@ -21,27 +21,27 @@ static bool is_current(const struct adapter *a, const struct running_block *b)
 struct running_block *running_blocks_find(const struct adapter *a, const struct txid *block,
                                           uint64_t session)
 {
-    EACH_BLOCK (b, a)
-        if (b->report.session == session && txid_equal(&b->report.block, block))
-            return b;
+    EACH_BLOCK(b, a)
+    if (b->report.session == session && txid_equal(&b->report.block, block))
+        return b;
     return NULL;
 }
 
 struct running_block *running_blocks_with(const struct adapter *a, uint64_t session,
                                           const struct sql_name *branch)
 {
-    EACH_BLOCK (b, a)
-        if (session != 0 ? b->report.session == session
-                         : *branch->text != '\0' && strcmp(b->report.branch.text, branch->text) == 0)
-            return b;
+    EACH_BLOCK(b, a)
+    if (session != 0 ? b->report.session == session
+                     : *branch->text != '\0' && strcmp(b->report.branch.text, branch->text) == 0)
+        return b;
     return NULL;
 }
 
 struct running_block *running_blocks_unchecked(const struct adapter *a)
 {
-    EACH_BLOCK (b, a)
-        if (b->report.session != 0 && !b->is_checked)
-            return b;
+    EACH_BLOCK(b, a)
+    if (b->report.session != 0 && !b->is_checked)
+        return b;
     return NULL;
 }
 

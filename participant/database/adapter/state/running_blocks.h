@@ -1,8 +1,8 @@
 /* The sessions and branches that running blocks have reported in this database. A pool soon gives
  * a session to another block, and a report can arrive late, so a report alone proves nothing.
  *
- *   L1  A session counts as a block's from the arrival of its first report until the answer to which
- *       its latest report refers. */
+ *   L1  A session counts as a block's from the arrival of its first report until the answer to
+ *       which its latest report refers. */
 #ifndef PARTICIPANT_DATABASE_ADAPTER_STATE_RUNNING_BLOCKS_H
 #define PARTICIPANT_DATABASE_ADAPTER_STATE_RUNNING_BLOCKS_H
 

@@ -1,0 +1,47 @@
+#!/usr/bin/env bash
+# Servers as they are often set up: a login with a default role, limits for one role or account, and a lost replica.
+# shellcheck disable=SC1091,SC2119,SC2154,SC2317 # The sourced files set variables, and functions are called by name.
+. "$(dirname "$0")/../lib.sh"
+. "$(dirname "$0")/../databases.sh"
+. "$(dirname "$0")/../gateway.sh"
+
+servers_make
+ledger_root 'CREATE ROLE rotated LOGIN IN ROLE app CONNECTION LIMIT 16; ALTER ROLE rotated SET role = app'
+shop_root 'ALTER USER app@localhost WITH MAX_USER_CONNECTIONS 16'
+LEDGER=${LEDGER/app@/rotated@}
+databases_cluster c --datacenters 1
+ok 'the cluster starts' start_all || finish
+commits() { "$ASSENT" txn --timeout 2s sql "$1" 'UPDATE account SET balance = balance + 1'; }
+ok 'a login with a default role commits' eventually commits ledger
+
+# The session has the name of one that the participant has left behind.
+left=$(ledger_root "SELECT min(application_name) FROM pg_stat_activity WHERE usename = 'rotated'")
+kill9 ledger
+PGAPPNAME=$left ledger 'SELECT pg_sleep(1000)' 2>/dev/null &
+sleeps() { [ -n "$(ledger_root "SELECT 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'")" ]; }
+eventually sleeps
+start ledger
+ok '... also if it has to end a session of its last start' eventually commits ledger
+
+gateway_start
+# burst DATABASE STATEMENT
+burst() {
+    curl -s --parallel --parallel-immediate -X PUT -H 'Assent-Combine: false' "$gateway_url/v1/txn/$1-[1-24]" \
+        --json "{\"ops\": [{\"op\": \"sql\", \"database\": \"$1\", \"statement\": \"$2\"}]}" 2>/dev/null
+}
+ok 'the shop commits' eventually commits shop
+like 'a burst commits in PostgreSQL' "$(burst ledger 'SELECT pg_sleep(0.5)')" '"committed"'
+ok "... and leaves the application one of the role's connections" ledger 'SELECT 1'
+like 'a burst commits in MariaDB' "$(burst shop 'SELECT SLEEP(0.5)')" '"committed"'
+ok "... and leaves the application one of the account's connections" shop 'SELECT 1'
+gateway_stop
+
+branch_prepare 'SELECT 1' ledger --within 5m
+ledger_root "ALTER SYSTEM SET synchronous_standby_names = 'lost'; SELECT pg_reload_conf()" >/dev/null
+names_replica() { warns 'ledger: commits wait for a synchronous replica' || { commits ledger >/dev/null 2>&1 && false; }; }
+ok 'status names a missing synchronous replica' eventually names_replica
+ledger_root 'ALTER SYSTEM RESET synchronous_standby_names; SELECT pg_reload_conf()' >/dev/null
+
+for node in "${nodes[@]}"; do kill9 "$node"; done
+like 'without coordinators, outcome does not deny a commit' "$("$ASSENT" outcome "$branch" 2>&1)" 'no coordinator has answered'
+finish
