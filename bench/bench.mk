@@ -73,6 +73,11 @@ bench-overload: with-servers ## bench: commits and refusals at up to ten times t
 	@$(call install-missing,gnuplot-nox jq)
 	bench/overload/run $(BUILD) '$(SECONDS)' '$(FACTORS)' '$(ONLY)'
 
+.PHONY: bench-locks
+bench-locks: with-servers ## bench: how long a deadlock between databases lasts, and whether long waits are cancelled; DEADLOCKS BLOCKS
+	@$(call install-missing,python3-psycopg2 python3-pymysql)
+	bench/locks/run $(BUILD) $(or $(DEADLOCKS),21) $(BLOCKS)
+
 .PHONY: bench-points
 bench-points: with-servers ## bench: the cost of one consistent point per second; ROUNDS SECONDS
 	@$(call install-missing,python3-psycopg2)
