@@ -26,9 +26,11 @@ const deposit = (shop, id) => shop.query("INSERT INTO transfer VALUES (?, ?, 10)
 
 /** @param {string} id */
 async function transferAtomically(id) {
-  await db.atomic(pools, async ({ ledger, shop }) => {
+  const isReversed = env.BANK_ORDER === "random" && randomInt(2) === 1;
+  await db[env.BANK_RETRY === "1" ? "retry" : "atomic"](pools, async ({ ledger, shop }) => {
+    if (isReversed) await deposit(shop, id);
     await withdraw(ledger, id);
-    await deposit(shop, id);
+    if (!isReversed) await deposit(shop, id);
   });
 }
 

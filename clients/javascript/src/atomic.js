@@ -1,16 +1,17 @@
 // Runs a block on the application's own connections, and commits it in all of them or in none.
 import { attachedDriverOf } from "./attach/index.js";
 import { watchPool } from "./attach/outside.js";
-import { interrupt } from "./cancel.js";
+import { eitherSignal, interrupt, unlessAborted } from "./cancel.js";
 import { recognizable } from "./conflicts.js";
 import { currentScope, runIn } from "./context.js";
 import { postgresql } from "./dialects.js";
 import { driverOf } from "./drivers.js";
-import { Refused, invalid, requireKnown, withoutEffect } from "./errors.js";
+import { Aborted, Refused, invalid, requireKnown, withoutEffect } from "./errors.js";
 import { ormOf } from "./orm/index.js";
 import { Member } from "./orm/member.js";
 import { withCls } from "./orm/sequelize.js";
 import { Unit, WITHIN_MS, completeAll } from "./unit.js";
+import { checkedTimeLimit } from "./watchdog.js";
 
 /**
  * @typedef {object} AtomicOptions
@@ -19,6 +20,14 @@ import { Unit, WITHIN_MS, completeAll } from "./unit.js";
  * @property {"read committed" | "repeatable read" | "serializable"} [isolationLevel] The level in every database.
  * @property {AbortSignal} [signal] Stops the block's statements and rolls them back, unless the commit request
  *   has been sent.
+ * @property {number} [timeLimitMs] After this time, the block is rolled back and fails with the reason TIMED_OUT,
+ *   unless the commit request has been sent. The default is the client's.
+ */
+/**
+ * @typedef {object} Attempt What retry() learns about one run of a block.
+ * @property {Unit} [unit]
+ * @property {boolean} [isIdAborted] Whether the id already had a stored abort.
+ * @property {boolean} [hasRun] Whether the block's function was called.
  */
 /**
  * The object that a block receives for a pool, a connection, a Knex instance or an ORM.
@@ -34,22 +43,6 @@ import { Unit, WITHIN_MS, completeAll } from "./unit.js";
  */
 
 const ISOLATION_LEVELS = ["read committed", "repeatable read", "serializable"];
-
-/**
- * Rejects as soon as the signal is aborted. The work itself continues.
- * @template T
- * @param {AbortSignal | undefined} signal @param {() => Promise<T>} work @returns {Promise<T>}
- */
-function unlessAborted(signal, work) {
-  return new Promise((resolve, reject) => {
-    const abort = () => reject(signal?.reason);
-    if (signal?.aborted) return abort();
-    signal?.addEventListener("abort", abort);
-    work()
-      .then(resolve, reject)
-      .finally(() => signal?.removeEventListener("abort", abort));
-  });
-}
 
 /**
  * Returns the drivers in the order of their names, so that blocks cannot deadlock while they wait for pools.
@@ -74,25 +67,30 @@ export function driversOf(sources) {
 
 /** @param {AtomicOptions} options */
 function checked(options) {
-  requireKnown(options, "id", "withinMs", "isolationLevel", "signal");
+  requireKnown(options, "id", "withinMs", "isolationLevel", "signal", "timeLimitMs");
   const { id, withinMs = WITHIN_MS, isolationLevel, signal } = options;
   if (!Number.isInteger(withinMs) || withinMs <= 0) throw new TypeError("withinMs must be a positive integer");
   if (isolationLevel !== undefined && !ISOLATION_LEVELS.includes(isolationLevel)) {
     throw new TypeError(`isolationLevel must be one of: ${ISOLATION_LEVELS.join(", ")}`);
   }
-  return { id, withinMs, isolationLevel, signal };
+  return { id, withinMs, isolationLevel, signal, timeLimitMs: checkedTimeLimit(options.timeLimitMs) };
 }
 
 /**
  * @param {Unit} unit @param {ReturnType<typeof driversOf>} drivers @param {string | undefined} id
+ * @param {Attempt} attempt
  */
-async function askGateway(unit, drivers, id) {
+async function askGateway(unit, drivers, id, attempt) {
   const requests = (unit.shared.onePhase ? [] : drivers).map(async ({ database }) => {
     unit.branches.set(database, await unit.database(database).take(unit.withinMs));
   });
   const delivery = { possible: false, withinMs: unit.withinMs };
   const lookUp = async () => (id === undefined ? null : unit.shared.transport.callId("GET", id, undefined, delivery));
-  const [earlier] = await Promise.all([lookUp(), ...requests]);
+  const noteAbort = (/** @type {unknown} */ error) => {
+    attempt.isIdAborted = error instanceof Aborted;
+    throw error;
+  };
+  const [earlier] = await Promise.all([lookUp().catch(noteAbort), ...requests]);
   if (earlier?.status === "committed") {
     const message = "a transaction has already committed under this id, so the block was not run";
     throw new Refused({ reason: "ID_REUSED", message, id, txid: earlier.txid });
@@ -165,10 +163,11 @@ async function beginAll(unit, drivers, options) {
  * @template T
  * @param {import("./unit.js").Shared} shared @param {object} sources
  * @param {(connections: any, txn: import("./unit.js").BlockTransaction) => T | Promise<T>} block
- * @param {AtomicOptions} options @returns {Promise<T>}
+ * @param {AtomicOptions} options @param {Attempt} [attempt] With it, an unknown outcome is resolved by its id.
+ * @returns {Promise<T>}
  */
-export async function atomic(shared, sources, block, options) {
-  const { id, withinMs, isolationLevel, signal } = checked(options);
+export async function atomic(shared, sources, block, options, attempt) {
+  const { id, withinMs, isolationLevel, signal: given, timeLimitMs } = checked(options);
   if (typeof block !== "function") throw new TypeError("the second argument of atomic() must be a function");
   if (/GeneratorFunction/.test(Object.prototype.toString.call(block))) {
     throw new TypeError("the block must not be a generator, because its body would run after the commit");
@@ -176,11 +175,15 @@ export async function atomic(shared, sources, block, options) {
   const outer = shared.strict ? undefined : currentScope();
   if (outer) throw outer.unit.guard.forbid("a nested atomic()");
   const drivers = driversOf(sources);
-  const unit = new Unit(shared, withinMs);
+  const unit = new Unit(shared, withinMs, timeLimitMs);
+  unit.resolvesUnknown = attempt !== undefined;
+  const notes = Object.assign(attempt ?? {}, { unit, hasRun: false });
+  const { signal, unlink } = eitherSignal(given, unit.watchdog.expiry);
   if (id !== undefined) unit.txn.id = id;
   try {
-    await unlessAborted(signal, () => askGateway(unit, drivers, id)).catch(withoutEffect);
+    await unlessAborted(signal, () => askGateway(unit, drivers, id, notes)).catch(withoutEffect);
     const connections = await beginAll(unit, drivers, { isolationLevel, signal });
+    notes.hasRun = true;
     // The innermost function is async, so that a lazy query that the block returns runs in its context.
     const result = await unlessAborted(signal, async () =>
       runIn({ scope: { unit, inside: [] } }, () => withCls(connections, async () => block(connections, unit.txn))),
@@ -190,10 +193,11 @@ export async function atomic(shared, sources, block, options) {
   } catch (error) {
     unit.guard.open = false;
     unit.interrupted = true;
-    if (signal?.aborted) await Promise.all(unit.parts.map(({ session }) => interrupt(session)));
-    await unit.fail(error);
+    if (given?.aborted && !unit.guard.doom) await Promise.all(unit.parts.map(({ session }) => interrupt(session)));
+    await unit.fail(notes.hasRun ? error : (unit.guard.doom ?? error));
     throw await recognizable(unit.failure?.error);
   } finally {
+    unlink?.();
     unit.close();
     await (unit.hooks.length > 0 ? unit.closed().finally(() => unit.runHooks()) : unit.closed());
   }

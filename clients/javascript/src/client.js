@@ -2,10 +2,12 @@
 import { atomic } from "./atomic.js";
 import { Aborted, requireKnown } from "./errors.js";
 import { adopt, joinExplicitly, txnOf } from "./orm/index.js";
+import { RetryBudget, retry } from "./retry.js";
 import { snapshot } from "./snapshot.js";
 import { Transaction } from "./transaction.js";
 import { Transport, attempts, withQuery } from "./transport.js";
 import { changeOf, commitOf, entryOf } from "./values.js";
+import { checkedTimeLimit } from "./watchdog.js";
 
 /** @typedef {import("./atomic.js").AtomicOptions} AtomicOptions */
 /** @typedef {import("./unit.js").BlockTransaction} BlockTransaction */
@@ -32,18 +34,20 @@ export class Client {
    * without the gateway, and a database's errors at the commit keep their own types.
    * @param {string | string[]} [url]
    * @param {{token?: string, timeoutMs?: number, idPrefix?: string, onePhase?: boolean, combine?: boolean,
-   *   strict?: boolean}} [options] `combine` allows or forbids the gateway to commit transactions in groups. With
-   *   `strict`, an ORM's transaction becomes part of another only through join().
+   *   strict?: boolean, timeLimitMs?: number}} [options] `combine` allows or forbids the gateway to commit
+   *   transactions in groups. With `strict`, an ORM's transaction becomes part of another only through join().
+   *   `timeLimitMs` is the time limit of all blocks and adopted transactions; by default they have none.
    */
   constructor(url = "http://127.0.0.1:7080", options = {}) {
-    requireKnown(options, "token", "timeoutMs", "idPrefix", "onePhase", "combine", "strict");
+    requireKnown(options, "token", "timeoutMs", "idPrefix", "onePhase", "combine", "strict", "timeLimitMs");
     const { token, timeoutMs = 30_000, idPrefix = "", onePhase = false, combine, strict = false } = options;
     if (typeof (combine ?? false) !== "boolean") throw new TypeError("combine must be true or false");
     if (typeof onePhase !== "boolean") throw new TypeError("onePhase must be true or false");
     if (typeof strict !== "boolean") throw new TypeError("strict must be true or false");
     this.#transport = new Transport([url].flat(), token, timeoutMs);
     if (combine !== undefined) this.#transport.headers.Prefer = `assent-combine=${combine}`;
-    this.#shared = { transport: this.#transport, idPrefix, onePhase, strict, databases: new Map() };
+    const settings = { idPrefix, onePhase, strict, timeLimitMs: checkedTimeLimit(options.timeLimitMs) };
+    this.#shared = { ...settings, transport: this.#transport, databases: new Map(), budget: new RetryBudget() };
   }
 
   txn() {
@@ -86,6 +90,22 @@ export class Client {
    */
   atomic(databases, block, options = {}) {
     return atomic(this.#shared, databases, block, options);
+  }
+
+  /**
+   * Does the same as atomic(), but runs the block again after a deadlock, a serialization failure, a lock timeout,
+   * a lost connection, or a temporary refusal or abort. It resolves an unknown outcome first, so at most one attempt
+   * commits. It gives up when `timeoutMs` has passed since the first failure, and rejects with the last error.
+   * @template {Record<string, object>} S
+   * @template T
+   * @param {S} databases As for atomic().
+   * @param {(connections: {[N in keyof S]: import("./atomic.js").Connection<S[N]>}, txn: BlockTransaction) =>
+   *   T | Promise<T>} block
+   * @param {AtomicOptions} [options] If `id` has a stored abort, the next attempt uses `ID.2`, then `ID.3`, and so on.
+   * @returns {Promise<T>} The result of the attempt that has committed.
+   */
+  retry(databases, block, options = {}) {
+    return retry(this.#shared, databases, block, options);
   }
 
   /**

@@ -1,6 +1,6 @@
 // A client's knowledge of one database, from which it names branches without the gateway and judges the distance.
 import { builtin } from "./context.js";
-import { Aborted } from "./errors.js";
+import { Aborted, repeatable } from "./errors.js";
 import { Survey } from "./survey.js";
 
 /** @typedef {import("./values.js").Branch} Branch */
@@ -113,6 +113,8 @@ export class Database {
       return JSON.parse(JSON.stringify(fresh).replaceAll(fresh.branch, own.text));
     const why = sameCluster ? "a clock has jumped" : "no gateway of this cluster had answered when it began";
     const message = `${this.name}: the transaction cannot commit in two phases, because ${why}; run it again`;
-    throw new Aborted({ reason: "SQL_FAILED", message });
+    const error = new Aborted({ reason: "SQL_FAILED", message });
+    repeatable.add(error);
+    throw error;
   }
 }

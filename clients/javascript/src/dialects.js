@@ -25,6 +25,7 @@ import { attempts } from "./transport.js";
  * @property {(query: Query, branch: Branch) => Promise<void>} [end] Precedes a one-phase commit.
  * @property {(branch: Branch) => string} commit The statement for a one-phase commit.
  * @property {(error: any) => boolean} isRejection Whether this error of that statement proves that nothing committed.
+ * @property {(message: string) => object} deadlock Returns the properties of the drivers' error for a deadlock.
  */
 
 export const PG_IN_FAILED_TRANSACTION = "25P02";
@@ -130,6 +131,7 @@ export const postgresql = {
     if (rowCount > 0) await rollBackPrepared(query, branch);
   },
 
+  deadlock: () => ({ severity: "ERROR", code: "40P01" }),
   commit: () => "COMMIT",
   isRejection: (error) =>
     !/FATAL|PANIC/.test(error.severity) && !rules.INCONCLUSIVE_STATE.test(sqlstateOf(error) ?? ""),
@@ -192,6 +194,7 @@ export const mysql = {
   // The server itself rejects every statement that would commit or roll back an XA transaction.
   async verify() {},
 
+  deadlock: (sqlMessage) => ({ code: "ER_LOCK_DEADLOCK", errno: 1213, sqlState: "40001", sqlMessage }),
   end: (query, { branch }) => query(`XA END '${branch}'`),
   commit: ({ branch }) => `XA COMMIT '${branch}' ONE PHASE`,
   isRejection: (error) => rules.XA_REJECTIONS.includes(error.errno),

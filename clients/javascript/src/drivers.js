@@ -1,5 +1,5 @@
 // Adapters for node-postgres, mysql2 and Knex. They are recognized by their methods, so none is a dependency.
-import { cancelInMysql, cancelInPostgresql } from "./cancel.js";
+import { cancelInMysql, cancelInPostgresql, rewordInMysql, rewordInPostgresql } from "./cancel.js";
 import { mysql, postgresql } from "./dialects.js";
 import { followTransactions } from "./inner.js";
 import { canPost, hasPosted, post } from "./pipeline.js";
@@ -18,6 +18,8 @@ import { checkRead } from "./reads.js";
  *   statement of the block must be passed to this function, and wait for its promise.
  * @property {() => boolean} [isBusy] Whether a statement or a cursor occupies the connection.
  * @property {() => unknown} [cancel] Asks the server to end the running statement.
+ * @property {(properties: object) => () => void} [reword] Gives these properties to the error of a cancelled
+ *   statement, until its result is called.
  * @property {() => void} [sever] Breaks the connection, so that its statements fail.
  * @property {(error: unknown) => Promise<unknown>} [translate] Returns a library's counterpart of a driver's error.
  * @property {(guard: Guard, terms: import("./attach/turns.js").Terms) => Promise<{handle: any}>} expose Returns
@@ -68,6 +70,7 @@ function pgSession(client) {
     },
     isBusy: () => client.readyForQuery === false && client._queryable !== false,
     cancel: () => cancelInPostgresql(client),
+    reword: (properties) => rewordInPostgresql(client, properties),
     sever: () => client.connection?.stream.destroy(),
     expose: async (guard, { database }) => ({ handle: guard.wrap(client, database) }),
     discard: () => void client.end().catch(() => {}),
@@ -87,6 +90,7 @@ function mysqlSession(connection) {
       }),
     isBusy: () => Boolean(connection.connection._command) && !connection.connection.stream.destroyed,
     cancel: () => cancelInMysql(connection.connection),
+    reword: (properties) => rewordInMysql(connection.connection, properties),
     sever: () => connection.connection.stream.destroy(new Error("the block was cancelled")),
     expose: async (guard, { database }) => ({ handle: guard.wrap(connection, database) }),
     discard: () => connection.destroy(),
@@ -122,6 +126,7 @@ async function mariadbPoolSession(pool) {
     announce: () => undefined,
     expose: async (guard, { database }) => ({ handle: guard.wrap(connection, database) }),
     cancel: () => connection.destroy(), // This driver then kills the session through another connection.
+    sever: () => connection.destroy(),
     release: () => void connection.release().catch(() => {}),
     discard: () => connection.destroy(),
   };

@@ -37,6 +37,9 @@ for (const [value, type] of Object.entries({ AssentError, Aborted, Refused, Unkn
 /** @type {WeakMap<object, object>} A library's error passes `instanceof` for the error that it has replaced. */
 export const standIns = new WeakMap();
 
+/** @type {WeakSet<object>} Another attempt can succeed after these errors, although their reasons do not say so. */
+export const repeatable = new WeakSet();
+
 Object.defineProperty(AssentError, Symbol.hasInstance, {
   /** @this {Function} @param {any} error */
   value(error) {
@@ -77,5 +80,7 @@ export function requireKnown(options, ...names) {
 export function withoutEffect(error) {
   if (!(error instanceof Unknown)) throw error;
   const message = `the commit request was not sent: ${error.message.slice(error.reason.length + 2)}`;
-  throw new Refused({ reason: error.reason, message, id: error.id }, { cause: error });
+  const refusal = new Refused({ reason: error.reason, message, id: error.id }, { cause: error });
+  if (error.reason !== "FORGOTTEN") repeatable.add(refusal);
+  throw refusal;
 }

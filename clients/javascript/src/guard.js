@@ -17,6 +17,8 @@ export class Guard {
   open = true;
   /** @type {Error | undefined} The first forbidden call. It fails the transaction even if the block catches it. */
   violation;
+  /** @type {Error | undefined} The deadlock or the time limit that has stopped the block. Later statements get it. */
+  doom;
   /** The number of connections on which a library is still at work. */
   unfinished = 0;
   /** @type {"wanted" | "required" | undefined} Whether a library needs the context, even with a strict client. */
@@ -68,6 +70,7 @@ export class Guard {
 
   /** When Promise.all() rejects, its other tasks continue. Their statements would commit by themselves. */
   forbidLate() {
+    if (this.doom) return this.doom;
     return this.refuse("the block has ended; await all of its statements and inner transactions before it returns");
   }
 

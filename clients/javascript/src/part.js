@@ -1,4 +1,5 @@
 // One database's part of a transaction.
+import { interrupt, unlessAborted, unlessSilent } from "./cancel.js";
 import { noteConflict } from "./conflicts.js";
 import { ID_DIGITS } from "./databases.js";
 import { PG_IN_FAILED_TRANSACTION, beginInMariadb, branchEnded, mysql, postgresql } from "./dialects.js";
@@ -27,6 +28,8 @@ export class Part {
   /** Whether the server has proved that the branch is not prepared, and never will be. */
   isRejected = false;
   isAbandoned = false;
+  /** Whether a prepare is running. */
+  isPreparing = false;
   /** @type {Promise<void> | undefined} */ #verified;
   /** @type {Error | undefined} */ #connectionError;
   /** @type {Error | undefined} */ #statementError;
@@ -169,9 +172,12 @@ export class Part {
     });
   }
 
-  /** Gets the statements for prepare(), unless the branch began with them, and the facts that they depend on. */
-  async plan() {
-    if (this.#local) this.#accept(await this.database.take(this.withinMs));
+  /**
+   * Gets the statements for prepare(), unless the branch began with them, and the facts that they depend on.
+   * @param {AbortSignal} [signal] It ends the wait for the gateway.
+   */
+  async plan(signal) {
+    if (this.#local) this.#accept(await unlessAborted(signal, () => this.database.take(this.withinMs)));
     this.#writes?.close();
     const { survey } = this.database;
     if (this.dialect !== mysql || !survey.isDue) return;
@@ -195,13 +201,17 @@ export class Part {
     const preparation = { survey: this.database.survey, kept: this.#noteKeptWrites, isMarked: !this.#local, overlaps };
     return this.#attempt("prepare", () => {
       this.#state = "preparing";
-      const prepared = this.dialect.prepare(this.#timedQuery, { ...this.branch, prepare }, preparation);
-      return prepared.catch((error) => this.#failPrepare(error));
+      this.isPreparing = true;
+      return this.dialect.prepare(this.#timedQuery, { ...this.branch, prepare }, preparation).then(
+        () => void (this.isPreparing = false),
+        (error) => this.#failPrepare(error),
+      );
     });
   }
 
   /** @param {any} error @returns {Promise<never>} */
   async #failPrepare(error) {
+    this.isPreparing = false;
     this.#needsRollback = true;
     if (this.dialect !== postgresql) throw error;
     const hadFailed = error.code === PG_IN_FAILED_TRANSACTION;
@@ -214,6 +224,36 @@ export class Part {
       if (cause instanceof Mixed) this.mixed = cause;
       throw cause;
     }
+  }
+
+  /** Whether the connection has broken, or must be closed. */
+  get isLost() {
+    return !this.#usable || this.#connectionError !== undefined;
+  }
+
+  /** Returns this part's entry in a report, if it has one. The server may give a lost session's number to another. */
+  describe() {
+    const { processID, threadId } = this.session.connection;
+    const number = processID ?? threadId;
+    const session = number > 0 && !this.isLost ? number : undefined;
+    const branch = this.branch.branch.startsWith("assent-") ? this.branch.branch : undefined;
+    return session || branch ? { database: this.database.name, session, branch } : undefined;
+  }
+
+  /**
+   * Ends the running statement from outside the block.
+   * @param {object} [properties] If the block is still at work, the statement's error gets these, and the part rolls
+   *   back. A prepare keeps its error, because a cancellation does not prove that it has failed.
+   */
+  async stop(properties) {
+    // A cancellation skips the handler that releases MariaDB's user lock.
+    if (this.isPreparing && this.dialect === mysql) this.#usable = false;
+    const restore = properties && this.session.reword?.(properties);
+    if (!(await interrupt(this.session))) this.#usable = false;
+    restore?.();
+    if (!properties || this.#state !== "begun") return;
+    if (!(await unlessSilent(this.session, () => this.rollBack()))) this.#usable = false;
+    this.#state = "idle";
   }
 
   /** Gives up the connection of a prepare that does not answer. The participant finishes the branch. */

@@ -18,12 +18,15 @@ function operation(op, members) {
 
 /** @type {(txn: Transaction) => [string[], string]} Returns the operations as JSON texts, and the label. */
 export let contentOf;
+/** @type {(txn: Transaction) => string | undefined} */
+export let labelOf;
 
 /** Operations that happen as a whole or not at all. From Client.txn(). */
 export class Transaction {
   #transport;
   #unsentId;
   #preference = "";
+  /** @type {string | undefined} */ #label;
   /** @type {(object | string)[]} A call is kept as JSON text. */ #ops = [];
   /** @type {object[]} */ #seen = [];
   /** @type {Set<string>} in hex, which sorts as keys do */ #written = new Set();
@@ -32,6 +35,7 @@ export class Transaction {
   #reading = Promise.resolve();
 
   static {
+    labelOf = (txn) => txn.#label;
     contentOf = (txn) => [
       [...txn.#ops, ...txn.#seen].map((op) => (typeof op === "string" ? op : JSON.stringify(op))),
       txn.#preference,
@@ -197,6 +201,7 @@ export class Transaction {
    */
   label(label) {
     this.#preference = labelPreference(label);
+    this.#label = label;
     return this;
   }
 

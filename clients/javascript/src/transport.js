@@ -13,6 +13,8 @@ const PROBE_MS = 2000;
 const PATIENCE_MS_MIN = 500; // However short its branch timeout is, a block waits this long for a response.
 const URGENT_PAUSE_MS = 100;
 const OUTAGE_MS = 5000; // A block may hold locks, so it waits only this long for a cluster that cannot commit.
+const REPORT_MS = 2000;
+const NO_REPORTS_MS = 60_000; // A gateway of release 0.4.0 does not know reports, and is asked again after this time.
 const FAILURES = ["aborted", "refused", "unknown", "mixed"];
 
 // These errors occur before a request is sent. Other TLS errors, such as a corrupt record, can occur after it.
@@ -149,6 +151,8 @@ function within(ms, request, promise) {
 }
 
 export class Transport {
+  #reportsResumeAt = 0;
+
   /** @param {string[]} urls @param {string | undefined} token @param {number} timeoutMs */
   constructor(urls, token, timeoutMs) {
     if (urls.length === 0 || !urls.every((url) => /^https?:\/\//.test(url)) || !(timeoutMs > 0)) {
@@ -267,6 +271,20 @@ export class Transport {
     const urls = this.gateways.choose(new Holds());
     const answers = urls.map((url) => this.#exchange(url, path, { method }, ms, patienceFor(withinMs)));
     return Promise.any(answers.map((answer) => answer.then(({ json }) => (json.reason ? Promise.reject(json) : json))));
+  }
+
+  /**
+   * Tries once to report a block that has run for long. It resolves to nothing after a failure.
+   * @param {object} report @returns {Promise<{token: string, pause_ms: number, deadlock?: string} | undefined>}
+   */
+  async report(report) {
+    if (performance.now() < this.#reportsResumeAt) return undefined;
+    const [url] = this.gateways.choose(new Holds());
+    const init = { method: "POST", body: JSON.stringify(report) };
+    const { status, json, response } = await this.#exchange(url, "/v1/blocks", init, REPORT_MS, REPORT_MS);
+    if (status === 404) this.#reportsResumeAt = performance.now() + NO_REPORTS_MS;
+    if (response && isPassing(status)) this.gateways.note(url, FAILING);
+    return json.reason ? undefined : json;
   }
 
   /**

@@ -1,13 +1,15 @@
 // A unit of work: the parts, keys and events that commit together, in one phase or in two.
+import { unlessAborted } from "./cancel.js";
 import { currentInner } from "./context.js";
 import { Database } from "./databases.js";
 import { mysql } from "./dialects.js";
-import { Aborted, Mixed, Refused, Unknown, invalid, warn, withoutEffect } from "./errors.js";
+import { Aborted, Mixed, Refused, Unknown, invalid, repeatable, warn, withoutEffect } from "./errors.js";
 import { Guard } from "./guard.js";
 import { isUndone } from "./inner.js";
 import { Overlap } from "./overlap.js";
 import { Part } from "./part.js";
-import { Transaction, contentOf, newId } from "./transaction.js";
+import { Transaction, contentOf, labelOf, newId } from "./transaction.js";
+import { Watchdog } from "./watchdog.js";
 
 /**
  * @typedef {object} Shared The state that all units of a client share.
@@ -16,6 +18,8 @@ import { Transaction, contentOf, newId } from "./transaction.js";
  * @property {boolean} onePhase
  * @property {boolean} strict Whether transactions join only through Client.join().
  * @property {Map<string, Database>} databases
+ * @property {number} [timeLimitMs]
+ * @property {import("./retry.js").RetryBudget} budget
  */
 
 /**
@@ -51,6 +55,11 @@ export class Unit {
   ending = false;
   /** Whether it has failed, or has ended before its callback. The rest of the callback must not commit on its own. */
   interrupted = false;
+  /** Whether the commit request or the one-phase commit may have left. */
+  hasRequestedCommit = false;
+  /** Whether to cancel the id after an unknown outcome, and so find out that outcome. */
+  resolvesUnknown = false;
+  /** @type {Promise<unknown> | undefined} It resolves when no cancellation can hit a statement any more. */ #stopped;
   /** @type {Part[]} */ #readers = [];
   /** @type {Part[]} The writers as the commit request lists them. They commit in the reverse order. */ #listed = [];
   /** @type {import("./transport.js").Delivery} */ #delivery;
@@ -67,10 +76,11 @@ export class Unit {
   #innerRunning = 0;
 
   /** @param {Shared} shared */
-  constructor(shared, withinMs = WITHIN_MS) {
+  constructor(shared, withinMs = WITHIN_MS, timeLimitMs = shared.timeLimitMs) {
     this.shared = shared;
     this.withinMs = withinMs;
     this.#delivery = { possible: false, withinMs };
+    this.watchdog = new Watchdog(this, timeLimitMs);
   }
 
   get txn() {
@@ -82,7 +92,8 @@ export class Unit {
       callId: async (method, id, body, _, label) => {
         const preference = label ? `${label}, assent-next` : "assent-next";
         const first = performance.now();
-        const { next = [], ...answer } = await transport.callId(method, id, body, this.#delivery, preference);
+        const request = transport.callId(method, id, body, this.#delivery, preference);
+        const { next = [], ...answer } = await request.catch((error) => this.#resolve(id, error));
         for (const { database } of [...this.#listed].reverse()) {
           const offer = next.pop();
           if (offer) database.spares.push(database.receive(this.withinMs, offer));
@@ -109,6 +120,43 @@ export class Unit {
     return Object.defineProperty(txn, "id", { get: () => reveal(this.#id), set: reveal });
   }
 
+  /** @param {string} id @param {unknown} error That of the commit request. */
+  async #resolve(id, error) {
+    const isInDoubt = error instanceof Unknown && error.reason !== "FORGOTTEN" && this.#delivery.possible;
+    if (!isInDoubt || !this.resolvesUnknown) throw error;
+    return this.shared.transport.callId("DELETE", id).catch((outcome) => {
+      if (outcome instanceof Aborted && outcome.reason === "ROLLED_BACK") repeatable.add(outcome);
+      throw outcome instanceof Refused ? error : outcome;
+    });
+  }
+
+  get label() {
+    return this.#txn && labelOf(this.#txn);
+  }
+
+  /** Whether a statement of the unit can still wait for a lock. */
+  get mayWait() {
+    return this.#listed.length === 0 || this.#listed.some((part) => part.isPreparing);
+  }
+
+  /**
+   * Interrupts the statements, and rolls back without waiting for the application's code. During the commit, the
+   * interrupted step fails, and its caller rolls back.
+   * @param {Error} error @param {string} [deadlock] The message, if the error is a deadlock.
+   */
+  doom(error, deadlock) {
+    if (this.#stopped) return;
+    const isAtWork = !this.ending && !this.interrupted;
+    if (!this.interrupted) this.guard.doom = this.guard.violation = error;
+    this.guard.open = false;
+    this.interrupted ||= isAtWork;
+    const propertiesIn = (/** @type {Part} */ { dialect }) => ({
+      message: error.message,
+      ...(deadlock && dialect.deadlock(deadlock)),
+    });
+    this.#stopped = Promise.all(this.parts.map((part) => part.stop(isAtWork ? propertiesIn(part) : undefined)));
+  }
+
   get needsAssent() {
     return !this.shared.onePhase || this.#idKnown || this.#txn?.empty === false;
   }
@@ -129,7 +177,7 @@ export class Unit {
    * @param {import("./drivers.js").Session} session
    */
   add(name, dialect, session) {
-    if (this.ending) throw this.guard.forbidLate();
+    if (this.ending || this.guard.doom) throw this.guard.forbidLate();
     const part = new Part(this.database(name), dialect, session, this.withinMs);
     this.parts.push(part);
     return part;
@@ -170,6 +218,15 @@ export class Unit {
    * @param {AbortSignal} [signal] @param {string[]} [given] The order of the databases that have shown no statement.
    */
   async commit(signal, given = []) {
+    try {
+      await this.#commit(signal, given);
+    } catch (error) {
+      throw error instanceof Unknown || error instanceof Mixed ? error : (this.guard.doom ?? error);
+    }
+  }
+
+  /** @param {AbortSignal | undefined} signal @param {string[]} given */
+  async #commit(signal, given) {
     // A statement that the block did not await can be refused at any time.
     const check = () => {
       if (this.guard.violation) throw this.guard.violation;
@@ -179,6 +236,7 @@ export class Unit {
     check();
     if (this.#innerRunning + this.guard.unfinished > 0) throw this.guard.forbidLate();
     for (const member of this.members.values()) await member.reachCommit();
+    check();
     this.ending = true;
     for (const name of given) this.guard.enter(name);
     if (this.shared.onePhase && (this.parts.length > 1 || this.needsAssent)) await this.#findReaders();
@@ -192,8 +250,10 @@ export class Unit {
       this.#id = undefined;
       if (writers[0].dialect.end) await writers[0].end();
       check();
+      this.hasRequestedCommit = true;
       await writers[0].commit();
     }
+    if (this.#stopped) await this.#stopped; // An overlapped prepare has succeeded in spite of its cancellation.
     this.#hasCommitted = true;
     // Readers end last, so that they keep their locks, and send their notifications only after a commit.
     for (const part of this.#readers) await part.commit().catch(() => part.rollBack());
@@ -203,9 +263,13 @@ export class Unit {
   async #commitInTwoPhases(writers, check) {
     const { id } = this.txn;
     if (typeof id !== "string") throw new TypeError("the id must be a string");
-    await completeAll(writers.map((part) => part.plan())).catch(withoutEffect);
-    if (!this.txn.empty && this.parts.some((part) => part.branch.impaired))
-      await this.shared.transport.preflight(contentOf(this.txn)[0], this.withinMs).catch(withoutEffect);
+    const { expiry } = this.watchdog;
+    await completeAll(writers.map((part) => part.plan(expiry))).catch(withoutEffect);
+    if (!this.txn.empty && this.parts.some((part) => part.branch.impaired)) {
+      const preflight = () => this.shared.transport.preflight(contentOf(this.txn)[0], this.withinMs);
+      await unlessAborted(expiry, preflight).catch(withoutEffect);
+    }
+    if (this.guard.doom) throw this.guard.doom;
     // A failed prepare must leave the application's own id unused.
     if (id === this.#generatedId && writers.some((part) => part.canOverlap)) {
       this.#overlap = new Overlap(writers);
@@ -220,6 +284,8 @@ export class Unit {
   async #request(id, writers, check) {
     const { txn } = this;
     check();
+    this.hasRequestedCommit = true;
+    if (writers.length === 0) this.watchdog.stop();
     this.#hasOperations = !txn.empty;
     const placeOf = (/** @type {Part} */ part) => this.guard.entered.indexOf(part.database.name);
     this.#listed = [...writers].sort((a, b) => placeOf(a) - placeOf(b));
@@ -240,6 +306,7 @@ export class Unit {
     this.ending = true;
     this.interrupted = true;
     this.failure = { error };
+    await this.#stopped;
     const possible = this.#delivery.possible && !this.#overlap?.isRejected;
     const answer = this.#requestError;
     // If a gateway may have received the commit request, only Assent may decide about the prepared branches.
@@ -250,6 +317,8 @@ export class Unit {
     if (this.#hasOperations) await this.#overlap?.answered;
     if (answer instanceof Aborted && answer.reason === "MAP_CHANGED")
       for (const { database } of this.parts) database.spares = [];
+    this.watchdog.stop();
+    await this.#stopped; // The time limit also ends a rollback that waits.
     const mixed = this.parts.find((part) => part.mixed)?.mixed;
     const isMixed = mixed && !(error instanceof Mixed) && !(possible && error instanceof Unknown);
     if (isMixed) this.failure.error = Object.assign(mixed, { cause: error, id: this.#id });
@@ -258,6 +327,7 @@ export class Unit {
   close() {
     this.guard.open = false;
     this.ending = true;
+    this.watchdog.stop();
     this.guard.unwatch();
     for (const part of this.parts) part.close(this.failure);
     for (const member of this.members.values()) member.close();

@@ -18,9 +18,10 @@ export function driversOf(sources: object): ({
  * @template T
  * @param {import("./unit.js").Shared} shared @param {object} sources
  * @param {(connections: any, txn: import("./unit.js").BlockTransaction) => T | Promise<T>} block
- * @param {AtomicOptions} options @returns {Promise<T>}
+ * @param {AtomicOptions} options @param {Attempt} [attempt] With it, an unknown outcome is resolved by its id.
+ * @returns {Promise<T>}
  */
-export function atomic<T>(shared: import("./unit.js").Shared, sources: object, block: (connections: any, txn: import("./unit.js").BlockTransaction) => T | Promise<T>, options: AtomicOptions): Promise<T>;
+export function atomic<T>(shared: import("./unit.js").Shared, sources: object, block: (connections: any, txn: import("./unit.js").BlockTransaction) => T | Promise<T>, options: AtomicOptions, attempt?: Attempt | undefined): Promise<T>;
 export type AtomicOptions = {
     /**
      * The idempotency key. If it already has an outcome, the block does not run.
@@ -39,6 +40,25 @@ export type AtomicOptions = {
      * has been sent.
      */
     signal?: AbortSignal | undefined;
+    /**
+     * After this time, the block is rolled back and fails with the reason TIMED_OUT,
+     * unless the commit request has been sent. The default is the client's.
+     */
+    timeLimitMs?: number | undefined;
+};
+/**
+ * What retry() learns about one run of a block.
+ */
+export type Attempt = {
+    unit?: Unit | undefined;
+    /**
+     * Whether the id already had a stored abort.
+     */
+    isIdAborted?: boolean | undefined;
+    /**
+     * Whether the block's function was called.
+     */
+    hasRun?: boolean | undefined;
 };
 /**
  * The object that a block receives for a pool, a connection, a Knex instance or an ORM.
@@ -61,3 +81,4 @@ export type Pooled<S> = S extends {
         (callback: never): void;
     };
 } ? C_1 : S;
+import { Unit } from "./unit.js";

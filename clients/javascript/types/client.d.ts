@@ -19,8 +19,9 @@ export class Client {
      * without the gateway, and a database's errors at the commit keep their own types.
      * @param {string | string[]} [url]
      * @param {{token?: string, timeoutMs?: number, idPrefix?: string, onePhase?: boolean, combine?: boolean,
-     *   strict?: boolean}} [options] `combine` allows or forbids the gateway to commit transactions in groups. With
-     *   `strict`, an ORM's transaction becomes part of another only through join().
+     *   strict?: boolean, timeLimitMs?: number}} [options] `combine` allows or forbids the gateway to commit
+     *   transactions in groups. With `strict`, an ORM's transaction becomes part of another only through join().
+     *   `timeLimitMs` is the time limit of all blocks and adopted transactions; by default they have none.
      */
     constructor(url?: string | string[] | undefined, options?: {
         token?: string | undefined;
@@ -29,6 +30,7 @@ export class Client {
         onePhase?: boolean | undefined;
         combine?: boolean | undefined;
         strict?: boolean | undefined;
+        timeLimitMs?: number | undefined;
     } | undefined);
     txn(): Transaction;
     /**
@@ -52,6 +54,19 @@ export class Client {
      */
     atomic<S extends Record<string, object>, T_1>(databases: S, block: (connections: { [N in keyof S]: import("./atomic.js").Connection<S[N]>; }, txn: BlockTransaction) => T_1 | Promise<T_1>, options?: import("./atomic.js").AtomicOptions | undefined): Promise<T_1>;
     /**
+     * Does the same as atomic(), but runs the block again after a deadlock, a serialization failure, a lock timeout,
+     * a lost connection, or a temporary refusal or abort. It resolves an unknown outcome first, so at most one attempt
+     * commits. It gives up when `timeoutMs` has passed since the first failure, and rejects with the last error.
+     * @template {Record<string, object>} S
+     * @template T
+     * @param {S} databases As for atomic().
+     * @param {(connections: {[N in keyof S]: import("./atomic.js").Connection<S[N]>}, txn: BlockTransaction) =>
+     *   T | Promise<T>} block
+     * @param {AtomicOptions} [options] If `id` has a stored abort, the next attempt uses `ID.2`, then `ID.3`, and so on.
+     * @returns {Promise<T>} The result of the attempt that has committed.
+     */
+    retry<S_1 extends Record<string, object>, T_2>(databases: S_1, block: (connections: { [N_1 in keyof S_1]: import("./atomic.js").Connection<S_1[N_1]>; }, txn: BlockTransaction) => T_2 | Promise<T_2>, options?: import("./atomic.js").AtomicOptions | undefined): Promise<T_2>;
+    /**
      * Runs a read-only block in which your own connections and the keys show the same instant. Commits pause before the
      * block begins, for at most `limitMs`. If something prevents such a point, it rejects with the reason NO_POINT.
      * @template {Record<string, object>} S
@@ -62,9 +77,9 @@ export class Client {
      * @param {{limitMs?: number}} [options]
      * @returns {Promise<T>} The block's result.
      */
-    snapshot<S_1 extends Record<string, object>, T_2>(databases: S_1, block: (connections: { [N_1 in keyof S_1]: import("./atomic.js").Connection<S_1[N_1]>; }, keys: import("./snapshot.js").Snapshot) => T_2 | Promise<T_2>, options?: {
+    snapshot<S_2 extends Record<string, object>, T_3>(databases: S_2, block: (connections: { [N_2 in keyof S_2]: import("./atomic.js").Connection<S_2[N_2]>; }, keys: import("./snapshot.js").Snapshot) => T_3 | Promise<T_3>, options?: {
         limitMs?: number | undefined;
-    } | undefined): Promise<T_2>;
+    } | undefined): Promise<T_3>;
     /**
      * Takes charge of the ORMs' own transactions. Others can then join() them. Unless the client is `strict`, so does
      * a transaction() call inside the callback of another database's transaction(). The client needs `onePhase`.
@@ -82,7 +97,7 @@ export class Client {
      * @param {Pick<AtomicOptions, "isolationLevel">} [options]
      * @returns {Promise<T>} The callback's result.
      */
-    join<S_2 extends object, T_3>(outer: object, instance: S_2, callback: (handle: import("./atomic.js").Connection<S_2>) => T_3 | Promise<T_3>, options?: Pick<import("./atomic.js").AtomicOptions, "isolationLevel"> | undefined): Promise<T_3>;
+    join<S_3 extends object, T_4>(outer: object, instance: S_3, callback: (handle: import("./atomic.js").Connection<S_3>) => T_4 | Promise<T_4>, options?: Pick<import("./atomic.js").AtomicOptions, "isolationLevel"> | undefined): Promise<T_4>;
     /**
      * Returns the keys and events that commit together with an adopted transaction.
      * @param {object} handle The transaction's EntityManager in TypeORM, or its Transaction in Sequelize.

@@ -32,6 +32,7 @@ export function beginInMariadb(query: Query, survey: import("./survey.js").Surve
  * @property {(query: Query, branch: Branch) => Promise<void>} [end] Precedes a one-phase commit.
  * @property {(branch: Branch) => string} commit The statement for a one-phase commit.
  * @property {(error: any) => boolean} isRejection Whether this error of that statement proves that nothing committed.
+ * @property {(message: string) => object} deadlock Returns the properties of the drivers' error for a deadlock.
  */
 export const PG_IN_FAILED_TRANSACTION: "25P02";
 export const ER_XAER_RMFAIL: 1399;
@@ -85,5 +86,9 @@ export type Dialect = {
      * Whether this error of that statement proves that nothing committed.
      */
     isRejection: (error: any) => boolean;
+    /**
+     * Returns the properties of the drivers' error for a deadlock.
+     */
+    deadlock: (message: string) => object;
 };
 import { Mixed } from "./errors.js";

@@ -36,6 +36,11 @@ export function sessionOn(connection: any, dialect: Driver["dialect"]): {
      */
     cancel?: (() => unknown) | undefined;
     /**
+     * Gives these properties to the error of a cancelled
+     * statement, until its result is called.
+     */
+    reword?: ((properties: object) => () => void) | undefined;
+    /**
      * Breaks the connection, so that its statements fail.
      */
     sever?: (() => void) | undefined;
@@ -107,6 +112,11 @@ export type Session = {
      * Asks the server to end the running statement.
      */
     cancel?: (() => unknown) | undefined;
+    /**
+     * Gives these properties to the error of a cancelled
+     * statement, until its result is called.
+     */
+    reword?: ((properties: object) => () => void) | undefined;
     /**
      * Breaks the connection, so that its statements fail.
      */

@@ -42,6 +42,8 @@ export class Mixed extends AssentError {
 }
 /** @type {WeakMap<object, object>} A library's error passes `instanceof` for the error that it has replaced. */
 export const standIns: WeakMap<object, object>;
+/** @type {WeakSet<object>} Another attempt can succeed after these errors, although their reasons do not say so. */
+export const repeatable: WeakSet<object>;
 export type Failure = {
     reason: string;
     message: string;

@@ -5,6 +5,8 @@ export class Guard {
     open: boolean;
     /** @type {Error | undefined} The first forbidden call. It fails the transaction even if the block catches it. */
     violation: Error | undefined;
+    /** @type {Error | undefined} The deadlock or the time limit that has stopped the block. Later statements get it. */
+    doom: Error | undefined;
     /** The number of connections on which a library is still at work. */
     unfinished: number;
     /** @type {"wanted" | "required" | undefined} Whether a library needs the context, even with a strict client. */
@@ -28,7 +30,7 @@ export class Guard {
     /** @param {string} action */
     forbid(action: string): import("./errors.js").Refused;
     /** When Promise.all() rejects, its other tasks continue. Their statements would commit by themselves. */
-    forbidLate(): import("./errors.js").Refused;
+    forbidLate(): Error;
     /**
      * Returns an error that also fails the transaction.
      * @param {string} message

@@ -10,6 +10,8 @@ export class Part {
     /** Whether the server has proved that the branch is not prepared, and never will be. */
     isRejected: boolean;
     isAbandoned: boolean;
+    /** Whether a prepare is running. */
+    isPreparing: boolean;
     /** @type {Branch} */ branch: Branch;
     /** @type {Mixed | undefined} The outcome unless the transaction commits. */ mixed: Mixed | undefined;
     /** @type {unknown} The driver's error that kept this part from committing. */ nativeError: unknown;
@@ -24,15 +26,32 @@ export class Part {
     end(): Promise<void | undefined>;
     /** Commits in one phase, after end(). */
     commit(): Promise<void>;
-    /** Gets the statements for prepare(), unless the branch began with them, and the facts that they depend on. */
-    plan(): Promise<void>;
+    /**
+     * Gets the statements for prepare(), unless the branch began with them, and the facts that they depend on.
+     * @param {AbortSignal} [signal] It ends the wait for the gateway.
+     */
+    plan(signal?: AbortSignal | undefined): Promise<void>;
     /**
      * Whether the commit request may leave during the prepare. MySQL's last check follows its prepare. A prepare that
      * is certain to fail, or waits behind a statement, would only keep the participant waiting.
      */
     get canOverlap(): boolean;
     /** @param {string} id @param {boolean} [overlaps] */
-    prepare(id: string, overlaps?: boolean | undefined): Promise<void>;
+    prepare(id: string, overlaps?: boolean | undefined): Promise<undefined>;
+    /** Whether the connection has broken, or must be closed. */
+    get isLost(): boolean;
+    /** Returns this part's entry in a report, if it has one. The server may give a lost session's number to another. */
+    describe(): {
+        database: string;
+        session: any;
+        branch: string | undefined;
+    } | undefined;
+    /**
+     * Ends the running statement from outside the block.
+     * @param {object} [properties] If the block is still at work, the statement's error gets these, and the part rolls
+     *   back. A prepare keeps its error, because a cancellation does not prove that it has failed.
+     */
+    stop(properties?: object | undefined): Promise<void>;
     /** Gives up the connection of a prepare that does not answer. The participant finishes the branch. */
     abandon(): void;
     /** If the rollback fails, the connection is closed, and the participant rolls a prepared branch back. */

@@ -4,6 +4,8 @@
 export function newId(): string;
 /** @type {(txn: Transaction) => [string[], string]} Returns the operations as JSON texts, and the label. */
 export let contentOf: (txn: Transaction) => [string[], string];
+/** @type {(txn: Transaction) => string | undefined} */
+export let labelOf: (txn: Transaction) => string | undefined;
 /** Operations that happen as a whole or not at all. From Client.txn(). */
 export class Transaction {
     /**

@@ -35,6 +35,15 @@ export class Transport {
      */
     callOnce(method: string, path: string, withinMs: number): Promise<any>;
     /**
+     * Tries once to report a block that has run for long. It resolves to nothing after a failure.
+     * @param {object} report @returns {Promise<{token: string, pause_ms: number, deadlock?: string} | undefined>}
+     */
+    report(report: object): Promise<{
+        token: string;
+        pause_ms: number;
+        deadlock?: string;
+    } | undefined>;
+    /**
      * Sends the first commit of a generated id, which can wait or be refused here.
      * @param {string} id @param {string[]} ops @param {string} body @param {string} preference
      */

@@ -10,6 +10,8 @@ export function completeAll(steps: Promise<unknown>[]): Promise<void>;
  * @property {boolean} onePhase
  * @property {boolean} strict Whether transactions join only through Client.join().
  * @property {Map<string, Database>} databases
+ * @property {number} [timeLimitMs]
+ * @property {import("./retry.js").RetryBudget} budget
  */
 /**
  * @typedef {object} CommitHooks
@@ -23,7 +25,7 @@ export const WITHIN_MS: 10000;
 export const units: WeakMap<object, Unit>;
 export class Unit {
     /** @param {Shared} shared */
-    constructor(shared: Shared, withinMs?: number);
+    constructor(shared: Shared, withinMs?: number, timeLimitMs?: number | undefined);
     guard: Guard;
     /** @type {Part[]} */ parts: Part[];
     /** @type {Map<string, import("./values.js").Branch>} Without onePhase, these come first. */ branches: Map<string, import("./values.js").Branch>;
@@ -40,12 +42,26 @@ export class Unit {
     ending: boolean;
     /** Whether it has failed, or has ended before its callback. The rest of the callback must not commit on its own. */
     interrupted: boolean;
+    /** Whether the commit request or the one-phase commit may have left. */
+    hasRequestedCommit: boolean;
+    /** Whether to cancel the id after an unknown outcome, and so find out that outcome. */
+    resolvesUnknown: boolean;
     /** @type {(() => unknown)[]} */ hooks: (() => unknown)[];
     shared: Shared;
     withinMs: number;
+    watchdog: Watchdog;
     get txn(): Transaction & {
         afterCommit: (hook: () => unknown) => void;
     };
+    get label(): string | undefined;
+    /** Whether a statement of the unit can still wait for a lock. */
+    get mayWait(): boolean;
+    /**
+     * Interrupts the statements, and rolls back without waiting for the application's code. During the commit, the
+     * interrupted step fails, and its caller rolls back.
+     * @param {Error} error @param {string} [deadlock] The message, if the error is a deadlock.
+     */
+    doom(error: Error, deadlock?: string | undefined): void;
     get needsAssent(): boolean;
     /** @param {string} name */
     database(name: string): Database;
@@ -88,6 +104,8 @@ export type Shared = {
      */
     strict: boolean;
     databases: Map<string, Database>;
+    timeLimitMs?: number | undefined;
+    budget: import("./retry.js").RetryBudget;
 };
 export type CommitHooks = {
     /**
@@ -100,5 +118,6 @@ export type CommitHooks = {
 export type BlockTransaction = Transaction & CommitHooks;
 import { Guard } from "./guard.js";
 import { Part } from "./part.js";
+import { Watchdog } from "./watchdog.js";
 import { Transaction } from "./transaction.js";
 import { Database } from "./databases.js";

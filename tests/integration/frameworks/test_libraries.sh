@@ -61,6 +61,7 @@ if uses "$IN_NODEJS"; then
     DATABASES=${attached_in-$DATABASES} node_tests attached.mjs
     node_tests attached-differential.mjs
     KINDS=$(grep -oE "$IN_NODEJS" <<<"$LIBRARIES" | xargs) node_tests distant.mjs
+    KINDS=$(grep -oE "$IN_NODEJS" <<<"$LIBRARIES" | xargs) node_tests locks.mjs
     [ -z "${WITH_PLUGINS-}" ] || ! uses prisma || node_tests prisma-plugins.mjs
     [ -z "${WITH_PLUGINS-}" ] || ! uses 'prisma|drizzle' || node_tests nestjs.mjs
     conforms nodejs node "$WORK/app/adapter.mjs"

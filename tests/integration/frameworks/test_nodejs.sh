@@ -58,11 +58,11 @@ export SHOP_URL="mysql://app:sesame@localhost/bank?socketPath=$WORK/shop/socket"
 run() { env -C "$app" timeout $((6 * DEADLINE)) node "$@"; }
 balances() { echo "$(balance ledger alice) $(balance shop bob)"; }
 
-for heading in 'Use node-postgres and mysql2' 'Use Knex' 'Use TypeORM or Sequelize'; do
+for heading in 'Use node-postgres and mysql2' 'Use Knex' 'Use TypeORM or Sequelize' 'Retry a block'; do
     blocks_of nodejs "$heading" js | sed "s|http://127.0.0.1:7080|$GATEWAY|" >"$app/guide.mjs"
     ok "the guide's program under \"$heading\" runs" run guide.mjs
 done
-is 'all three have moved the money' "$(balances)" '910 1090'
+is 'the programs have moved the money' "$(balances)" '910 1090'
 fails 'the example commits' 0 'Alice has 900' run transfer.js transfer-1 10
 fails 'the example recognizes a repeated id' 0 'already committed' run transfer.js transfer-1 10
 fails 'the example reports a failure' 1 'not have enough' run transfer.js transfer-2 5000
@@ -72,7 +72,7 @@ conforms nodejs node "$app/adapter.mjs"
 
 ledger_root 'CREATE DATABASE scratch OWNER app'
 shop_root 'CREATE DATABASE scratch; GRANT ALL ON scratch.* TO app@localhost'
-for file in atomic.mjs surroundings.mjs applications.mjs contexts.mjs differential.mjs distant.mjs; do
+for file in atomic.mjs surroundings.mjs applications.mjs contexts.mjs differential.mjs distant.mjs locks.mjs; do
     said=$(ASSENT_PROGRAM=$ASSENT KINDS='pools knex typeorm sequelize' run --test-reporter=tap $file 2>&1)
     status=$?
     report_tap "$said"

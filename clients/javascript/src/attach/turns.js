@@ -136,6 +136,7 @@ export class Turns {
     try {
       return await perform();
     } catch (/** @type {any} */ error) {
+      if (this.guard.doom && error.message !== this.guard.doom.message) throw this.guard.doom;
       // A retry inside the block cannot succeed, so it must not see another deadlock. The block's caller does.
       if (error.errno === ER_LOCK_DEADLOCK) this.#ended = noteConflict(this.#abort(error), error, this.session);
       throw error;

@@ -87,7 +87,7 @@ async function own(source, { adoption }, callback, native) {
     });
   } catch (error) {
     // Both ORMs ignore the errors of a rollback.
-    throw link?.isMixed ? link.unit.failure?.error : error;
+    throw link?.isMixed ? link.unit.failure?.error : (link?.unit.watchdog.expiry?.reason ?? error);
   } finally {
     // Sequelize closes the connection, and sends nothing more, after the link has refused its COMMIT or ROLLBACK.
     if (link && !link.unit.ending) await link.end("ROLLBACK").catch(() => {});

@@ -53,7 +53,7 @@ export class Link {
       if (!this.part && /START TRANSACTION;?$/.test(sql)) return this.begin(session);
       const end = /^\s*(COMMIT|ROLLBACK)[\s;]*$/i.exec(sql);
       if (end && (!this.inCallback || this.#isAlone)) return this.end(end[1].toUpperCase());
-      if (this.unit.ending) return Promise.reject(this.unit.guard.forbidLate());
+      if (this.unit.ending || this.unit.guard.doom) return Promise.reject(this.unit.guard.forbidLate());
       this.unit.guard.noteSavepoint(connection, sql, this.database);
       const control = transactionControlIn(connection, sql);
       if (control && !this.#isAlone) return Promise.reject(this.unit.guard.forbid(control));

@@ -189,8 +189,11 @@ export function keepNoNames() {
   };
 }
 
+// Only a slow machine sends reports of long blocks, so they do not count as steps.
 globalThis.fetch = async (url, init) =>
-  interceptor ? interceptor(`${init.method} ${url}`, () => realFetch(url, init)) : realFetch(url, init);
+  interceptor && !url.endsWith("/v1/blocks")
+    ? interceptor(`${init.method} ${url}`, () => realFetch(url, init))
+    : realFetch(url, init);
 
 function interceptQueries(prototype, socketOf) {
   const query = prototype.query;

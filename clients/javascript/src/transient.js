@@ -1,0 +1,59 @@
+// Decides whether a failed block may succeed if it runs again.
+import { AssentError, Mixed, Unknown, repeatable } from "./errors.js";
+
+/** These are the statuses in the class "retry" of docs/reference/status-codes.md, and an unreachable gateway. */
+const REASONS = new Set(
+  (
+    "CONFLICT TIMED_OUT RESTARTED RECOVERED UNREACHABLE OVERLOADED STALE_TXID STOPPING CHANGED MAP_CHANGED NO_LEASE " +
+    "NOT_SENT READ_TIMED_OUT TOO_STALE NO_POINT CONNECTION"
+  ).split(" "),
+);
+/** These codes of PostgreSQL, MariaDB, MySQL and Prisma mean a deadlock, a serialization failure or a lock timeout. */
+const CONFLICT = /^(40001|40P01|55P03|P2034)$/;
+const CONFLICT_NUMBERS = [1020, 1205, 1213, 1614, 3572];
+const LOSS = /^(08...|57P0[1235]|E(CONN\w+|PIPE|TIMEDOUT|NOENT|(HOST|NET)UNREACH)|ER_SERVER_SHUTDOWN|P10(01|17))$/;
+/** node-postgres has no codes for these errors. */
+const PG_LOSS = /^(Connection terminated|Client has encountered a connection error)/;
+const WRAPPERS_MAX = 8;
+
+/**
+ * Lists the error, and those that Assent or a library has wrapped in it.
+ * @param {any} error @returns {any[]}
+ */
+function chainOf(error) {
+  const chain = [];
+  for (; error instanceof Object && chain.length < WRAPPERS_MAX; ) {
+    chain.push(error);
+    error = error.driverError ?? error.parent ?? error.meta?.driverAdapterError ?? error.cause;
+  }
+  return chain;
+}
+
+/** @param {any} error */
+function isConflict({ code, originalCode, sqlState, sqlstate, errno = Number(originalCode) }) {
+  return [code, originalCode, sqlState, sqlstate].some((each) => CONFLICT.test(each)) || CONFLICT_NUMBERS.includes(errno);
+}
+
+/** @param {any} error */
+function isLoss({ code, originalCode, sqlState, fatal, message }) {
+  if (sqlState && !/^(08|70100|HY000)/.test(sqlState)) return false; // A rejected login is also fatal.
+  return fatal === true || LOSS.test(originalCode ?? code) || PG_LOSS.test(message);
+}
+
+/** @param {any} error */
+function isTemporary(error) {
+  return repeatable.has(error) || (error instanceof AssentError && (REASONS.has(error.reason) || error.retryAfter));
+}
+
+/** @param {unknown} error @param {import("./atomic.js").Attempt} attempt */
+export function mayRecover(error, { unit, hasRun }) {
+  if (!unit?.failure || unit.watchdog.expiry?.aborted) return false;
+  const chain = chainOf(error);
+  // An Unknown without an id is that of a read, unless the block has asked for its one-phase commit.
+  const first = chain.find((each) => each instanceof AssentError);
+  if (first instanceof Mixed || (first instanceof Unknown && (first.id || unit.hasRequestedCommit))) return false;
+  const lost = unit.parts.filter((part) => part.isLost);
+  if (lost.some((part) => !part.session.release)) return false;
+  const mayBeLoss = lost.length > 0 || !hasRun;
+  return chain.some((each) => isConflict(each) || isTemporary(each) || (mayBeLoss && isLoss(each)));
+}

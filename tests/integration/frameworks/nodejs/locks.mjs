@@ -1,0 +1,368 @@
+// Tests deadlocks between databases, time limits and retry(). KINDS lists the drivers or libraries.
+import assert from "node:assert/strict";
+import { randomUUID } from "node:crypto";
+import { after, describe, test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+
+import { Aborted, Client, Mixed, Unknown } from "assent-client";
+
+import { NAMES, PATIENT_MS, close, nested, open, sql } from "./harness.mjs";
+import { LIBRARIES } from "./libraries.mjs";
+
+const KINDS = process.env.KINDS.split(" ");
+const LIMIT = { timeout: PATIENT_MS };
+const observers = await open("pools");
+after(() => close(observers));
+
+/** Each client has a path of its own, under which `around` sees its requests. */
+const hooks = [];
+const realFetch = globalThis.fetch;
+globalThis.fetch = async (url, init) => {
+  const [, index, path] = /\/client(\d+)(.*)/.exec(url);
+  return hooks[index](`${init.method} ${path}`, () => realFetch(process.env.GATEWAY + path, init), init.body);
+};
+
+function clientWith(around = (_, send) => send(), options = {}) {
+  return new Client(`${process.env.GATEWAY}/client${hooks.push(around) - 1}`, { timeoutMs: PATIENT_MS, ...options });
+}
+
+const reply = (status, body) => new Response(JSON.stringify(body), { status });
+const add = (handle, row) => sql(handle, `UPDATE account SET balance = balance + 1 WHERE name = '${row}'`);
+const failWith = (handle, code) => sql(handle, `DO 'BEGIN RAISE SQLSTATE ''${code}''; END'`);
+const pick = (sources, ...names) => Object.fromEntries(names.map((name) => [name, sources[name]]));
+
+/** Returns the row's balance in each database. It fails if the row is locked. */
+function balances(row, ...names) {
+  const statement = `SELECT balance FROM account WHERE name = '${row}' FOR UPDATE NOWAIT`;
+  return Promise.all(names.map(async (name) => Number((await sql(observers[name], statement))[0].balance)));
+}
+
+async function newRow() {
+  const row = randomUUID().slice(0, 18);
+  for (const name of NAMES) await sql(observers[name], `INSERT INTO account VALUES ('${row}', 0)`);
+  return row;
+}
+
+/** Passes a new row and a set of sources for each kind. */
+async function using(kinds, body) {
+  const sets = await Promise.all(kinds.map((kind) => open(kind)));
+  await body(await newRow(), ...sets).finally(() => Promise.all(sets.map(close)));
+}
+
+/** Returns a function that resolves when it has been called twice. */
+function meeting() {
+  let arrive;
+  const met = new Promise((resolve) => (arrive = () => (arrive = resolve)));
+  return () => (arrive(), met);
+}
+
+/** Runs two blocks that lock the row in opposite orders. The second is younger. */
+function collide(row, names, runs) {
+  const meet = meeting();
+  const block = (first, second) => async (handles) => {
+    await add(handles[first], row);
+    await meet();
+    await add(handles[second], row);
+  };
+  return Promise.allSettled([runs[0](block(...names)), runs[1](block(...[...names].reverse()))]);
+}
+
+async function assertOneVictim(outcomes, row, names) {
+  const errors = outcomes.filter(({ status }) => status === "rejected").map(({ reason }) => reason);
+  assert.equal(errors.length, 1, errors.join());
+  const [error] = errors;
+  const { code, originalCode = code } = error.meta?.driverAdapterError?.cause ?? error.parent ?? error.cause ?? error;
+  assert.match(String(originalCode), /^(40P01|ER_LOCK_DEADLOCK|1213)$/, error);
+  assert.match(`${error.message} ${error.cause?.message}`, /deadlock/i);
+  assert.deepEqual(await balances(row, ...names), [1, 1]);
+}
+
+/** Holds the row's lock in one database while the body runs. */
+async function whileLocked(sources, name, row, body) {
+  await sql(sources[name], "BEGIN");
+  await add(sources[name], row);
+  await body().finally(() => sql(sources[name], "ROLLBACK"));
+}
+
+const TIMED_OUT = { name: "Aborted", reason: "TIMED_OUT", message: /nothing has committed/ };
+
+describe("deadlocks", { concurrency: 6 }, () => {
+  for (const [index, kind] of KINDS.entries()) {
+    const others = kind === "pools" || KINDS.length === 1 ? NAMES.slice(1) : [NAMES[1 + (index % (NAMES.length - 1))]];
+    for (const names of others.flatMap((other) => [["ledger", other], [other, "ledger"]])) {
+      test(`${kind}: opposite orders in ${names.join(" and ")} have one victim`, LIMIT, () =>
+        using([kind, kind], async (row, ...sets) => {
+          const db = clientWith(undefined, { onePhase: names[0] === "ledger" });
+          const runs = sets.map((sources) => (block) => db.atomic(pick(sources, ...names), block));
+          await assertOneVictim(await collide(row, names, runs), row, names);
+          for (const run of runs) await run((handles) => Promise.all(names.map((name) => add(handles[name], row))));
+        }),
+      );
+    }
+    test(`${kind}: retry() commits both blocks of a deadlock`, LIMIT, () =>
+      using([kind, kind], async (row, ...sets) => {
+        const [db, names] = [clientWith(), ["ledger", others[0]]];
+        const runs = sets.map((sources) => (block) => db.retry(pick(sources, ...names), block));
+        for (const { reason } of await collide(row, names, runs)) assert.ifError(reason);
+        assert.deepEqual(await balances(row, ...names), [2, 2]);
+      }),
+    );
+    if (!["typeorm", "sequelize"].includes(kind)) continue;
+    test(`${kind}: adopted transactions have one victim`, LIMIT, () =>
+      using([kind, kind], async (row, ...sets) => {
+        const [db, names] = [clientWith(undefined, { onePhase: true }), ["ledger", others[0]]];
+        for (const sources of sets) db.adopt(sources);
+        const runs = sets.map((sources) => (block) => nested(pick(sources, ...names), block));
+        await assertOneVictim(await collide(row, names, runs), row, names);
+      }),
+    );
+  }
+  if (!KINDS.includes("pools")) return;
+
+  test("a victim that catches its error commits nothing, and holds no locks meanwhile", LIMIT, () =>
+    using(["pools", "clients"], async (row, sources, holders) => {
+      let isWaiting = false;
+      const verdict = () => reply(200, { token: "t", pause_ms: 10, deadlock: isWaiting ? "a deadlock" : undefined });
+      const db = clientWith((step, send) => (step === "POST /v1/blocks" ? verdict() : send()));
+      let caught;
+      const block = async ({ ledger, shop }) => {
+        await add(ledger, row);
+        isWaiting = true;
+        caught = await add(shop, row).catch((error) => error);
+        await add(observers.ledger, row);
+      };
+      await whileLocked(holders, "shop", row, () => assert.rejects(db.atomic(sources, block), { errno: 1213 }));
+      assert.deepEqual([caught.errno, caught.sqlState, caught.message], [1213, "40001", "a deadlock"]);
+      assert.deepEqual(await balances(row, "ledger", "shop"), [1, 0]);
+    }),
+  );
+
+  test("a prepare that waits in a cycle is interrupted", LIMIT, () =>
+    using(["pools", "pools"], async (row, older, younger) => {
+      await sql(observers.ledger, "CREATE TABLE ticket (id text UNIQUE INITIALLY DEFERRED)");
+      const [db, started, locked] = [clientWith(), meeting(), meeting()];
+      const first = db.atomic(older, async ({ ledger, shop }) => {
+        await sql(ledger, "INSERT INTO ticket VALUES ('one')");
+        await add(ledger, row);
+        await started();
+        await locked();
+        await add(shop, row);
+      });
+      await started();
+      const second = db.atomic(younger, async ({ ledger, shop }) => {
+        await add(shop, row);
+        await sql(ledger, "INSERT INTO ticket VALUES ('one')");
+        await locked();
+      }, { withinMs: PATIENT_MS });
+      const outcomes = await Promise.allSettled([first, second]);
+      await sql(observers.ledger, "DROP TABLE ticket");
+      assert.deepEqual(outcomes.map(({ reason }) => reason?.code).sort(), ["40P01", undefined]);
+    }),
+  );
+
+  test("a long wait that is no cycle is reported, outlasts failed reports, and commits", LIMIT, () =>
+    using(["pools", "pools"], async (row, ...sets) => {
+      const [reports, locked, reported] = [[], meeting(), meeting()];
+      const db = clientWith(async (step, send, body) => {
+        if (step !== "POST /v1/blocks" || !JSON.parse(body).label) return send();
+        const report = JSON.parse(body);
+        if (reports.push(report) === 2) return reply(503, {});
+        const response = await send();
+        report.answer = await response.clone().json();
+        if (reports.length === 6) reported();
+        return response;
+      });
+      const holder = db.atomic(sets[0], ({ shop }) => add(shop, row).then(locked).then(reported));
+      await locked();
+      await db.atomic(sets[1], ({ ledger, shop }, txn) => (txn.label("waiter"), add(ledger, row).then(() => add(shop, row))));
+      await holder;
+      assert.deepEqual(await balances(row, "ledger", "shop"), [1, 2]);
+      const { token } = reports[0].answer;
+      assert.deepEqual(reports.slice(0, 3).map((report) => report.token), [undefined, token, token]);
+      const { age_ms: age, sessions } = reports.at(-1);
+      assert.ok(age > 1000 && sessions.length === NAMES.length && sessions.every((each) => each.session && each.branch));
+    }),
+  );
+
+  test("no report leaves in a block's first second, after its end, or soon after a 404", LIMIT, () =>
+    using(["pools"], async (row, sources) => {
+      const [ages, reported] = [[], meeting()];
+      const db = clientWith((step, send, body) =>
+        step === "POST /v1/blocks" ? (ages.push(JSON.parse(body).age_ms), reported(), reply(404, {})) : send(),
+      );
+      await db.atomic(sources, ({ ledger }) => add(ledger, row));
+      await db.atomic(sources, () => reported().then(() => sleep(1200)));
+      assert.ok(ages.length === 1 && ages[0] >= 900, ages.join());
+    }),
+  );
+});
+
+describe("time limits", { concurrency: 6 }, () => {
+  for (const kind of KINDS) {
+    test(`${kind}: the time limit interrupts a waiting statement in each server`, LIMIT, () =>
+      using([kind, "clients"], async (row, sources, holders) => {
+        const isAdopted = ["typeorm", "sequelize"].includes(kind);
+        for (const name of NAMES) {
+          const order = [...NAMES.filter((each) => each !== name), name];
+          // On a slow machine, the limit can end the block before its last statement.
+          for (let timeLimitMs = 200, hasWaited = false; !hasWaited; timeLimitMs *= 2) {
+            const db = clientWith(undefined, { onePhase: true, timeLimitMs });
+            const block = async (handles) => {
+              for (const each of order) await ((hasWaited = each === name), add(handles[each], row));
+            };
+            if (isAdopted) db.adopt(sources);
+            const run = () => (isAdopted && name !== "shop" ? nested(sources, block) : db.retry(sources, block));
+            await whileLocked(holders, name, row, () => assert.rejects(run(), TIMED_OUT));
+          }
+          // A connection that was closed may keep its locks for a moment.
+          if (kind in LIBRARIES) for (const each of NAMES) await sql(observers[each], `SELECT 1 FROM account WHERE name = '${row}' FOR UPDATE`);
+          assert.deepEqual(await balances(row, ...NAMES), NAMES.map(() => 0));
+        }
+      }),
+    );
+  }
+  if (!KINDS.includes("pools")) return;
+
+  test("the time limit frees the rows of a block that sleeps, or whose connection is silent", LIMIT, () =>
+    using(["clients"], async (row, sources) => {
+      const db = clientWith();
+      for (let timeLimitMs = 200, handles; !handles; timeLimitMs *= 2) {
+        const block = async (given) => {
+          for (const name of NAMES) await add(given[name], row);
+          sources.ledger.connection.stream.pause();
+          await new Promise(() => (handles = given));
+        };
+        await assert.rejects(db.atomic(sources, block, { timeLimitMs, signal: new AbortController().signal }), TIMED_OUT);
+        if (handles) await assert.rejects(add(handles.shop, row), TIMED_OUT);
+      }
+      await add(observers.ledger, row);
+      assert.deepEqual(await balances(row, "ledger", "shop"), [1, 0]);
+    }),
+  );
+
+  test("the time limit has no effect after the commit request", LIMIT, () =>
+    using(["pools"], async (row, sources) => {
+      for (let timeLimitMs = 200, isSent = false; !isSent; timeLimitMs *= 2) {
+        const db = clientWith((step, send) => (step.startsWith("PUT") ? sleep(timeLimitMs, (isSent = true)).then(send) : send()));
+        const options = { timeLimitMs, withinMs: PATIENT_MS };
+        await db.atomic(sources, ({ shop }) => add(shop, row), options).catch((error) => assert.ok(!isSent, error));
+      }
+      assert.deepEqual(await balances(row, "shop"), [1]);
+      assert.throws(() => clientWith(undefined, { timeLimitMs: 0 }), TypeError);
+    }),
+  );
+});
+
+describe("retry()", { concurrency: 6 }, () => {
+  /** Runs a transfer whose first attempt also runs `fault`. Returns the error, the runs and the amount committed. */
+  async function outcomeOf(db, sources, fault = () => {}, options = {}) {
+    const row = await newRow();
+    let runs = 0;
+    const block = async (handles, txn) => {
+      for (const name of ["ledger", "shop"]) await add(handles[name], row);
+      if (++runs === 1) await fault(handles, txn);
+      return row;
+    };
+    const result = await db.retry(sources, block, { withinMs: PATIENT_MS, ...options }).catch((error) => error);
+    const [{ balance }] = await sql(observers.shop, `SELECT balance FROM account WHERE name = '${row}'`);
+    return [result === row ? "ok" : result, runs, Number(balance)];
+  }
+
+  /** Returns a client whose first request of a kind gets this answer from `instead`. */
+  function answeringOnce(start, instead, options) {
+    let isDone = false;
+    return clientWith((step, send) => (step.startsWith(start) && !isDone ? ((isDone = true), instead(send)) : send()), options);
+  }
+
+  for (const kind of KINDS) {
+    test(`${kind}: conflicts and lost connections are repeated, and other errors are not`, LIMIT, () =>
+      using([kind], async (_, sources) => {
+        const db = clientWith();
+        const signal = (errno) => ({ shop }) => sql(shop, `SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = ${errno}`);
+        const faults = ["40001", "55P03"].map((code) => ({ ledger }) => failWith(ledger, code));
+        faults.push(signal(1205), ({ ledger }) => sql(ledger, "SELECT pg_terminate_backend(pg_backend_pid())"));
+        for (const fault of faults) assert.deepEqual(await outcomeOf(db, sources, fault), ["ok", 2, 1], `${fault}`);
+        const own = Object.assign(new Error("the application's"), { code: "ECONNREFUSED" });
+        assert.deepEqual(await outcomeOf(db, sources, () => Promise.reject(own)), [own, 1, 0]);
+        assert.deepEqual((await outcomeOf(db, sources, ({ ledger }) => failWith(ledger, "23505"))).slice(1), [1, 0]);
+      }),
+    );
+  }
+  if (!KINDS.includes("pools")) return;
+
+  test("a temporary abort or refusal is repeated, after the pause that it asks for", LIMIT, () =>
+    using(["pools"], async (row, sources) => {
+      const key = `dc1/retried/${row}`;
+      const change = async (_, txn) => (await txn.get(key), clientWith().txn().put(key, "").commit());
+      assert.deepEqual(await outcomeOf(clientWith(), sources, change), ["ok", 2, 1]);
+      const refusal = { status: "refused", reason: "OVERLOADED", retry_after: 1, sustained: true };
+      const start = performance.now();
+      assert.deepEqual(await outcomeOf(answeringOnce("PUT", () => reply(429, refusal)), sources), ["ok", 2, 1]);
+      assert.ok(performance.now() - start >= 990);
+      const [error, runs] = await outcomeOf(clientWith(), sources, (_, txn) => txn.check(key, { exists: false }));
+      assert.deepEqual([error.reason, runs], ["CHECK_FAILED", 1]);
+    }),
+  );
+
+  test("an unknown outcome is resolved by its id, and a mixed one is not repeated", LIMIT, () =>
+    using(["pools"], async (_, sources) => {
+      // After a broken connection, a refusal leaves the outcome unknown at once.
+      const unknown = (arrives, cancel = (send) => send()) => {
+        let copies = 0;
+        return clientWith(async (step, send) => {
+          if (step.startsWith("DELETE")) return cancel(send);
+          if (!step.startsWith("PUT") || ++copies > 2) return send();
+          if (copies === 2) return reply(403, { status: "refused", reason: "DENIED" });
+          if (arrives) await send();
+          throw new Error("the connection broke");
+        });
+      };
+      let hasRunHook = false;
+      const hook = (_, txn) => txn.afterCommit(() => (hasRunHook = true));
+      assert.deepEqual([await outcomeOf(unknown(true), sources, hook), hasRunHook], [["ok", 1, 1], true]);
+      assert.deepEqual(await outcomeOf(unknown(false), sources), ["ok", 2, 1]);
+      const forgotten = () => reply(504, { status: "unknown", reason: "FORGOTTEN" });
+      const [error, runs] = await outcomeOf(unknown(true, forgotten), sources);
+      assert.ok(error instanceof Unknown && runs === 1, error);
+      const mixed = (send) => send().then(() => reply(500, { status: "mixed", reason: "MIXED", sqlstate: "40001" }));
+      const outcome = await outcomeOf(answeringOnce("PUT", mixed), sources);
+      assert.ok(outcome[0] instanceof Mixed && outcome[1] === 1, outcome[0]);
+    }),
+  );
+
+  test("an id changes only after a stored abort, and a second call finds the commit", LIMIT, () =>
+    using(["pools"], async (id, sources) => {
+      const db = clientWith();
+      assert.deepEqual(await outcomeOf(db, sources, ({ ledger }) => failWith(ledger, "40001"), { id }), ["ok", 2, 1]);
+      assert.ok(await db.outcome(id));
+      const options = { id: `${id}-b` };
+      await db.cancel(options.id);
+      const change = async (_, txn) => (await txn.get(`dc1/retried/${id}`), db.txn().put(`dc1/retried/${id}`, "").commit());
+      assert.deepEqual(await outcomeOf(db, sources, change, options), ["ok", 2, 1]);
+      await assert.rejects(db.outcome(`${options.id}.2`), Aborted);
+      const [error, runs] = await outcomeOf(db, sources, undefined, options);
+      assert.deepEqual([error.reason, error.id, runs], ["ID_REUSED", `${options.id}.3`, 0]);
+    }),
+  );
+
+  test("it gives up at the timeout, and repeats no inner block, lost client or one-phase commit in doubt", LIMIT, () =>
+    using(["pools", "pools", "clients"], async (_, sources, others, clients) => {
+      const conflict = ({ ledger }) => failWith(ledger, "40001");
+      const hurried = clientWith(undefined, { onePhase: true, timeoutMs: 200 });
+      await assert.rejects(hurried.retry(pick(sources, "ledger"), conflict), { code: "40001" });
+      const strict = clientWith(undefined, { strict: true });
+      const inner = await clientWith().atomic(sources, () => outcomeOf(strict, others, conflict));
+      assert.deepEqual([inner[0].code, inner[1]], ["40001", 1]);
+      clients.ledger.on("error", () => {});
+      const end = ({ ledger }) => sql(ledger, "SELECT pg_terminate_backend(pg_backend_pid())");
+      assert.equal((await outcomeOf(clientWith(), clients, end))[0].code, "57P01");
+      let runs = 0;
+      const loseCommit = ({ ledger }) => {
+        const { stream } = ledger.connection;
+        stream.write = () => (runs++, stream.destroy());
+      };
+      await assert.rejects(clientWith(undefined, { onePhase: true }).retry(pick(sources, "ledger"), loseCommit), Unknown);
+      assert.equal(runs, 1);
+    }),
+  );
+});
