@@ -19,6 +19,8 @@ import javax.sql.DataSource;
 public final class Transfers {
     private static final int ACCOUNTS = Integer.parseInt(System.getenv("BANK_ACCOUNTS"));
     private static final int THREADS = Integer.parseInt(System.getenv("BANK_THREADS"));
+    private static final boolean RANDOM_ORDER = "random".equals(System.getenv("BANK_ORDER"));
+    private static final boolean RETRIES = "1".equals(System.getenv("BANK_RETRY"));
 
     private final DataSource ledgerPool = pool("postgresql", "LEDGER");
     private final DataSource shopPool = pool("mariadb", "SHOP");
@@ -57,11 +59,23 @@ public final class Transfers {
         }
     }
 
-    private void transferAtomically(String id) throws Exception {
-        manager.begin();
+    private Void bookBothSides(String id, boolean isReversed) throws SQLException {
         try (Connection from = ledger.getConnection(); Connection to = shop.getConnection()) {
-            book(from, id, -10);
-            book(to, id, 10);
+            book(isReversed ? to : from, id, isReversed ? 10 : -10);
+            book(isReversed ? from : to, id, isReversed ? -10 : 10);
+        }
+        return null;
+    }
+
+    private void transferAtomically(String id) throws Exception {
+        boolean isReversed = RANDOM_ORDER && ThreadLocalRandom.current().nextBoolean();
+        if (RETRIES) {
+            manager.retry(() -> bookBothSides(id, isReversed));
+            return;
+        }
+        manager.begin();
+        try {
+            bookBothSides(id, isReversed);
         } catch (SQLException | RuntimeException e) {
             rollBack();
             throw e;

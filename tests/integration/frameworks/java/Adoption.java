@@ -89,6 +89,7 @@ final class Adoption {
             application.starter();
             FlywayChecks.run();
             SpringFailedReads.run();
+            SpringRetries.run();
         }
         if (List.of(args).contains("coverage")) {
             SpringUnits.run();

@@ -65,6 +65,7 @@ final class ManagerChecks {
         new OnePhaseChecks(new Relay(Bank.GATEWAY)).run();
         new OverlapChecks(new Relay(Bank.GATEWAY)).run();
         new RoundTripChecks().run();
+        LockChecks.run();
         System.exit(0);
     }
 

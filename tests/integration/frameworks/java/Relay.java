@@ -27,6 +27,8 @@ final class Relay {
     static final Hook NONE = (step, path) -> 0;
 
     volatile Hook hook = NONE;
+    /** Only a slow machine reports most transactions, so reports have a hook of their own. It gets their bodies. */
+    volatile Hook reportHook = NONE;
     volatile String body = "from the relay";
     volatile String within;
     volatile String lastRequest;
@@ -60,14 +62,18 @@ final class Relay {
         String method = exchange.getRequestMethod();
         String path = exchange.getRequestURI().toString();
         byte[] request = exchange.getRequestBody().readAllBytes();
-        byte[] answer = body.getBytes();
-        lastRequest = new String(request, StandardCharsets.UTF_8);
+        String requestText = new String(request, StandardCharsets.UTF_8);
+        boolean isReport = path.endsWith("/v1/blocks");
+        if (!isReport) {
+            lastRequest = requestText;
+        }
         path = path.replace("within=" + SHORT_FOR_PARTICIPANTS.toMillis() + "ms", "within=3s");
         if (within != null) {
             path = path.replaceAll("within=.*", "within=" + within);
         }
         URI target = URI.create(gateway + path.substring(path.indexOf("/v1/")));
-        int status = hook.at("before " + method, path);
+        int status = isReport ? reportHook.at("before " + method, requestText) : hook.at("before " + method, path);
+        byte[] answer = body.getBytes();
         if (status == 0) {
             HttpRequest.Builder builder = HttpRequest.newBuilder(target);
             if (exchange.getRequestHeaders().containsKey("Prefer")) {
@@ -76,7 +82,7 @@ final class Relay {
             HttpResponse<byte[]> response = http.send(builder
                     .method(method, HttpRequest.BodyPublishers.ofByteArray(request)).build(),
                     HttpResponse.BodyHandlers.ofByteArray());
-            status = hook.at("after " + method, path);
+            status = isReport ? 0 : hook.at("after " + method, path);
             if (status == 0) {
                 status = response.statusCode();
                 String text = editAnswer.apply(new String(response.body(), StandardCharsets.UTF_8));

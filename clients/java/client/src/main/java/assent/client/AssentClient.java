@@ -139,10 +139,14 @@ public final class AssentClient {
     /** Returns the commit of an id if there is one. Otherwise it makes sure that the id never commits. */
     public Optional<Commit> cancel(String id) {
         try {
-            return Optional.of(Commit.fromJson(call("DELETE", id, NO_BODY, new Attempts(transport.timeout), Map.of())));
+            return Optional.of(cancelOrFail(id));
         } catch (AbortedException e) {
             return Optional.empty();
         }
+    }
+
+    Commit cancelOrFail(String id) {
+        return Commit.fromJson(call("DELETE", id, NO_BODY, new Attempts(transport.timeout), Map.of()));
     }
 
     /** Returns the spans of time in which commits to a key may have been discarded. Older gateways know of none. */

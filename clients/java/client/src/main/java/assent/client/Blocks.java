@@ -36,12 +36,23 @@ public final class Blocks {
     private final AssentClient client;
     private final Transport transport;
     private final Entrance entrance;
+    private final Reports reports;
     private final Map<Key, Queue<Name>> spares = new ConcurrentHashMap<>();
 
     Blocks(AssentClient client, Transport transport) {
         this.client = client;
         this.transport = transport;
         this.entrance = transport.entrance;
+        this.reports = new Reports(transport);
+    }
+
+    public Reports reports() {
+        return reports;
+    }
+
+    /** Returns the client's timeout. */
+    public Duration timeout() {
+        return transport.timeout;
     }
 
     /** Asks the gateway only if no earlier transaction has left a name. */
@@ -66,6 +77,17 @@ public final class Blocks {
     /** Does the work of {@link AssentClient#outcome} for a transaction with this branch timeout. */
     public Optional<Commit> outcome(String id, Duration within) {
         return client.outcome(id, attempts(within));
+    }
+
+    /**
+     * Cancels an id whose commit request has had no clear answer.
+     *
+     * @return whether the commit, if there was one, is confirmed
+     * @throws AbortedException if the id has not committed
+     */
+    public boolean resolve(String id, Duration within) {
+        Attempts lookups = attempts(within);
+        return client.cancelOrFail(id).confirmed() || confirm(id, within, lookups);
     }
 
     private Attempts attempts(Duration within) {

@@ -30,6 +30,8 @@ public sealed class Operations permits Transaction {
     Boolean combine;
     boolean waits = true;
     String labelPreference;
+    /** The thread that reports a long transaction also reads this. */
+    volatile String label;
 
     public Operations() {
     }
@@ -203,6 +205,7 @@ public sealed class Operations permits Transaction {
      */
     public Operations label(String label) {
         labelPreference = Tracing.labelPreference(label);
+        this.label = label;
         return this;
     }
 

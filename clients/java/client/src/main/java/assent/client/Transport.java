@@ -17,6 +17,7 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
@@ -249,6 +250,23 @@ final class Transport {
         boolean isRefused = isTurnedAway(failure)
                 || attempts.isForBlock() && !failure.path("reason").asText().equals("FORGOTTEN");
         throw isRefused && !mayHaveDecided ? new RefusedException(failure, id) : new UnknownException(failure, id);
+    }
+
+    /** Makes one attempt at one gateway, and returns nothing if there is no response. */
+    Optional<Response> postOnce(String path, byte[] body, Duration patience) {
+        String base = url();
+        Map<String, String> headers = authorization();
+        headers.put("Assent-Timeout", patience.toMillis() + "ms");
+        try {
+            Response response = exchange(base, "POST", path, headers, body, patience);
+            gateways.note(base, isTemporary(response.status()) ? Health.FAILING : Health.WORKING);
+            return Optional.of(response);
+        } catch (ExecutionException | IOException | TimeoutException e) {
+            avoid(base, e instanceof ExecutionException ? e.getCause() : e);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+        return Optional.empty();
     }
 
     /** Restores the thread's interrupt, and returns the error that reports it. */

@@ -14,6 +14,8 @@ import assent.client.AssentException;
 import assent.client.MixedException;
 import assent.client.Operations;
 import assent.client.RefusedException;
+import assent.client.Reports;
+import assent.client.UnknownException;
 import assent.jta.ResourceBranch.Outcome;
 import jakarta.transaction.HeuristicMixedException;
 import jakarta.transaction.HeuristicRollbackException;
@@ -25,6 +27,7 @@ import java.lang.System.Logger.Level;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.SQLFeatureNotSupportedException;
+import java.sql.SQLTransactionRollbackException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -35,7 +38,6 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.Future;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
 import javax.transaction.xa.XAException;
@@ -53,15 +55,18 @@ final class AssentTransaction implements Transaction {
     /** These connections have left the branch for a transaction of their own. */
     final List<DirectConnection> separateConnections = new ArrayList<>();
     volatile LocalTransactions localTransactions;
-    private final Operations operations = new Operations();
+    final Watchdog watchdog;
+    final Operations operations = new Operations();
     private final DatabaseBranches databases = new DatabaseBranches(this);
     private final List<Synchronization> synchronizations = new CopyOnWriteArrayList<>();
     private final List<Synchronization> interposed = new CopyOnWriteArrayList<>();
     private final ResourceBranches resources;
     private final Duration limit;
-    private final Future<?> timeout;
     private volatile int status = STATUS_ACTIVE;
     private volatile Throwable rollbackCause;
+    /** This is set once the gateway has chosen this transaction as the victim of a deadlock. */
+    private volatile SQLException deadlock;
+    private volatile boolean interrupted;
     private volatile Isolation isolation;
     private volatile boolean readOnly;
     private volatile boolean unconfirmed;
@@ -70,6 +75,9 @@ final class AssentTransaction implements Transaction {
     private UUID key;
     private boolean hasOperations;
     private boolean usesCluster;
+    private boolean resolvesUnknown;
+    /** This id had no outcome just before the transaction began. */
+    private String unusedId;
     private Thread completingThread;
 
     AssentTransaction(AssentTransactionManager manager, Duration limit) {
@@ -77,7 +85,7 @@ final class AssentTransaction implements Transaction {
         this.onePhase = manager.onePhase;
         this.resources = new ResourceBranches(manager, this::key);
         this.limit = limit;
-        this.timeout = manager.schedule(this::expire, limit);
+        this.watchdog = new Watchdog(this, limit);
     }
 
     @Override
@@ -191,6 +199,12 @@ final class AssentTransaction implements Transaction {
         chosenId = id;
     }
 
+    /** Makes this an attempt of {@link Retries}, which has looked up the id unless that is null. */
+    void beginAttempt(String id) {
+        resolvesUnknown = true;
+        chosenId = unusedId = id;
+    }
+
     @Override
     public void setRollbackOnly() {
         if (!markForRollback(null) && status != STATUS_ROLLING_BACK) {
@@ -302,12 +316,25 @@ final class AssentTransaction implements Transaction {
 
     /** Throws the framework's exception, if there is one and the transaction has timed out. */
     void reportTimeout() {
-        if (rollbackCause instanceof TimeoutException && manager.timeoutException != null) {
+        if (hasTimedOut() && manager.timeoutException != null) {
             throw manager.timeoutException.apply(rollbackCause.getMessage());
         }
     }
 
+    boolean hasTimedOut() {
+        return rollbackCause instanceof TimeoutException;
+    }
+
+    /** Returns the error to throw for a failed statement, which the end of a deadlock may have cancelled. */
+    SQLException explain(SQLException error, Session session) {
+        return deadlock == null ? error : session.deadlock(deadlock.getMessage());
+    }
+
     SQLException inactive() {
+        if (deadlock != null) {
+            return new SQLTransactionRollbackException(deadlock.getMessage(), deadlock.getSQLState(),
+                    deadlock.getErrorCode());
+        }
         return new SQLException("the transaction is no longer active" + because(rollbackCause), "25000", rollbackCause);
     }
 
@@ -349,9 +376,9 @@ final class AssentTransaction implements Transaction {
             for (DirectConnection connection : separateConnections) {
                 connection.requireFinished();
             }
-            if (chosenId != null && status == STATUS_ACTIVE
+            if (chosenId != null && !chosenId.equals(unusedId) && status == STATUS_ACTIVE
                     && manager.client.blocks().outcome(chosenId, manager.branchTimeout).isPresent()) {
-                throw new RollbackException("an earlier transaction has committed under the id " + chosenId);
+                throw reused(chosenId);
             }
             if (advance(STATUS_ACTIVE, STATUS_PREPARING)) {
                 prepareBranches();
@@ -363,6 +390,10 @@ final class AssentTransaction implements Transaction {
             markForRollback(e);
         }
         return advance(STATUS_PREPARING, STATUS_COMMITTING);
+    }
+
+    static RollbackException reused(String id) {
+        return new RollbackException("an earlier transaction has committed under the id " + id);
     }
 
     private void prepareBranches() throws SQLException, XAException {
@@ -399,7 +430,7 @@ final class AssentTransaction implements Transaction {
             throws RollbackException, HeuristicMixedException, HeuristicRollbackException, SystemException {
         MixedException mixed = null;
         try {
-            unconfirmed = !databases.submit(finalId, operations, chosenId == null);
+            unconfirmed = !submit();
         } catch (SQLException e) {
             reportRollback(resources.rollback() && !databases.outlastRollback(), e);
         } catch (AbortedException | RefusedException e) {
@@ -427,6 +458,27 @@ final class AssentTransaction implements Transaction {
         status = STATUS_COMMITTED;
     }
 
+    /** Returns whether the commit is confirmed. */
+    private boolean submit() throws SQLException {
+        try {
+            return databases.submit(finalId, operations, chosenId == null);
+        } catch (UnknownException e) {
+            if (!resolvesUnknown || e.reason().equals("FORGOTTEN") || Thread.currentThread().isInterrupted()) {
+                throw e;
+            }
+            try {
+                return manager.client.blocks().resolve(finalId, manager.branchTimeout);
+            } catch (AbortedException abort) {
+                if (abort.reason().equals("ROLLED_BACK")) {
+                    abort.addSuppressed(new Failures.Repeatable("the id was cancelled after " + e.getMessage()));
+                }
+                throw abort;
+            } catch (RefusedException refusal) {
+                throw e;
+            }
+        }
+    }
+
     private void reportAbort(AssentException abort) throws RollbackException, HeuristicMixedException {
         boolean leavesToRecovery = abort.isRepeated() && abort instanceof RefusedException;
         Throwable cause = databases.afterAbort(abort); // This comes first, because it does not need the cluster.
@@ -439,7 +491,8 @@ final class AssentTransaction implements Transaction {
             throw failure(HeuristicMixedException::new, "a part of the transaction may have committed", cause);
         }
         status = STATUS_ROLLEDBACK;
-        throw failure(RollbackException::new, "the transaction was rolled back", cause);
+        throw failure(RollbackException::new, "the transaction was rolled back",
+                manager.markIfTransient(deadlock == null ? cause : deadlock));
     }
 
     /** Returns false if a part may have committed. */
@@ -451,14 +504,50 @@ final class AssentTransaction implements Transaction {
         return resources.rollback() && !databases.outlastRollback();
     }
 
+    /** Returns whether the transaction can still hold up others without a decision, or wait for them. */
+    boolean mayWait() {
+        if (status == STATUS_COMMITTING) {
+            return !usesCluster || databases.all.stream().anyMatch(DatabaseBranch::isPreparingInBackground);
+        }
+        return !isCompleted() && !interrupted;
+    }
+
+    List<Reports.Session> describe() {
+        return databases.all.stream().map(DatabaseBranch::describe).filter(Objects::nonNull).toList();
+    }
+
+    void expire() {
+        if (markForRollback(new TimeoutException("the transaction timed out after " + limit.toMillis() + " ms"))) {
+            interrupt();
+        }
+    }
+
+    /** After the point of no return, this can only cancel an overlapped prepare. The gateway's answer then decides. */
+    void endDeadlock(String message) {
+        DatabaseBranch waiting = databases.all.stream().filter(branch -> branch.session.running != null).findFirst()
+                .orElse(databases.all.get(0));
+        SQLException error = waiting.session.deadlock(message);
+        boolean isMarked;
+        synchronized (this) {
+            isMarked = markForRollback(error);
+            if (isMarked ? rollbackCause == error : waiting.isPreparingInBackground()) {
+                deadlock = error;
+            }
+        }
+        if (isMarked) {
+            interrupt();
+        } else {
+            databases.all.forEach(DatabaseBranch::cancelPrepare);
+        }
+    }
+
     /**
      * Releases the databases' locks at once. The synchronizations and XAResources are left to the application's
      * thread, because further work on a resource whose branch has ended would commit by itself.
      */
-    private void expire() {
-        if (markForRollback(new TimeoutException("the transaction timed out after " + limit.toMillis() + " ms"))) {
-            databases.all.forEach(DatabaseBranch::rollback);
-        }
+    private void interrupt() {
+        interrupted = true;
+        databases.all.forEach(DatabaseBranch::interrupt);
     }
 
     /** A callback may register further callbacks and use further databases, so the lists can grow meanwhile. */
@@ -491,7 +580,7 @@ final class AssentTransaction implements Transaction {
     }
 
     private void endCompletion(AssentTransaction outer) {
-        timeout.cancel(false);
+        watchdog.stop();
         if (!isCompleted()) {
             status = STATUS_UNKNOWN;
         }

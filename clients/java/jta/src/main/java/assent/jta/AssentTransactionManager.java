@@ -17,6 +17,7 @@ import jakarta.transaction.UserTransaction;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.util.Objects;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Executors;
@@ -25,6 +26,7 @@ import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
+import java.util.function.UnaryOperator;
 import javax.sql.DataSource;
 
 /** A transaction manager that leaves the decision and its recovery to Assent, and so needs no log and no name. */
@@ -41,6 +43,8 @@ public final class AssentTransactionManager
     volatile Function<String, RuntimeException> timeoutException;
     volatile boolean waitsForDatabases = true;
     volatile Duration overlapThreshold;
+    private volatile UnaryOperator<Throwable> transientException;
+    private final Retries retries = new Retries(this);
     private final Duration defaultTimeout;
     private final ThreadLocal<AssentTransaction> current = new ThreadLocal<>();
     private final ThreadLocal<Duration> threadTimeout = new ThreadLocal<>();
@@ -114,6 +118,11 @@ public final class AssentTransactionManager
         timeoutException = fromMessage;
     }
 
+    /** Lets a framework wrap the cause of a rollback or of a refused branch, if {@link #retry} would repeat it. */
+    public void setTransientException(UnaryOperator<Throwable> fromCause) {
+        transientException = fromCause;
+    }
+
     /**
      * Sets whether {@code commit} waits until the databases have applied the outcome, which is the default. If it
      * does not wait, a read that follows may not see the transaction yet, and a mixed outcome is not reported.
@@ -133,6 +142,29 @@ public final class AssentTransactionManager
             throw new IllegalArgumentException("the threshold must not be negative");
         }
         overlapThreshold = roundTrip;
+    }
+
+    /**
+     * Runs the work in a new transaction, commits that, and returns the work's result. After a deadlock, a serialization
+     * failure, a lock timeout, a lost connection, or a temporary refusal or abort, it runs the work again. It resolves an
+     * unknown outcome first, so at most one attempt commits. It gives up when the client's timeout has passed since the
+     * first failure. If the thread already has a transaction, the work runs once as a part of it.
+     *
+     * @throws Exception that of the last attempt's work, or of its {@link #commit}
+     */
+    public <T> T retry(Callable<T> work) throws Exception {
+        return current.get() == null ? retries.run(null, work) : work.call();
+    }
+
+    /**
+     * Does the same as {@link #retry(Callable)} under an idempotency key. If the key has a stored abort, the next attempt
+     * uses {@code ID.2}, then {@code ID.3}, and so on.
+     *
+     * @throws RollbackException if one of these keys has already committed, in which case the work does not run
+     * @throws NotSupportedException if the thread already has a transaction
+     */
+    public <T> T retry(String id, Callable<T> work) throws Exception {
+        return retries.run(Objects.requireNonNull(id), work);
     }
 
     /** Returns the operations on keys and the events that commit together with the current transaction. */
@@ -207,6 +239,7 @@ public final class AssentTransactionManager
             throw new NotSupportedException("the thread already has a transaction; suspend it first");
         }
         current.set(new AssentTransaction(this, Objects.requireNonNullElse(threadTimeout.get(), defaultTimeout)));
+        current.get().watchdog.start();
     }
 
     @Override
@@ -294,6 +327,10 @@ public final class AssentTransactionManager
 
     AssentTransaction current() {
         return current.get();
+    }
+
+    Throwable markIfTransient(Throwable cause) {
+        return transientException != null && Failures.isTransient(cause) ? transientException.apply(cause) : cause;
     }
 
     /** Replaces the thread's transaction, and returns the previous one. */

@@ -92,13 +92,13 @@ final class BranchNames {
     Branch confirm(TimedName derived, Branch answer) throws SQLException {
         String refusal = "cannot prepare the branch in " + database + ", because %s; repeat the transaction";
         if (derived.name.startsWith(LOCAL)) {
-            throw new SQLException(refusal.formatted("it began before any gateway had answered"));
+            throw new Failures.Repeatable(refusal.formatted("it began before any gateway had answered"));
         }
         TimedName fresh = latest;
         long aheadMillis = derived.millisAt(fresh.nanos) - fresh.millisAt(fresh.nanos);
         if (!answer.name().startsWith(derived.clusterPrefix()) || aheadMillis > AHEAD_MILLIS_MAX
                 || -aheadMillis > BEHIND_MILLIS_MAX) {
-            throw new SQLException(refusal.formatted("the cluster or its clock has changed"));
+            throw new Failures.Repeatable(refusal.formatted("the cluster or its clock has changed"));
         }
         return answer.renamed(derived.name);
     }
@@ -110,7 +110,8 @@ final class BranchNames {
             distance.gatewayThreshold = name.overlap();
             return name;
         } catch (AssentException e) {
-            throw new SQLException("cannot begin a branch in " + database + ": " + e.getMessage(), e);
+            throw new SQLException("cannot begin a branch in " + database + ": " + e.getMessage(),
+                    manager.markIfTransient(e));
         }
     }
 

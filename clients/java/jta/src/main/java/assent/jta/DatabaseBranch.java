@@ -1,6 +1,7 @@
 package assent.jta;
 
 import assent.client.Blocks;
+import assent.client.Reports;
 import java.lang.System.Logger.Level;
 import java.sql.Connection;
 import java.sql.SQLException;
@@ -48,6 +49,9 @@ final class DatabaseBranch {
     private boolean mayBePrepared;
     private boolean prepared;
     private boolean released;
+    /** A cancellation holds this branch's monitor while it waits for the server, so a separate lock guards `returned`. */
+    private final Object returning = new Object();
+    private boolean returned;
 
     /** Takes a connection from the pool, and begins the branch. */
     DatabaseBranch(AssentTransaction transaction, AssentDataSource source) throws SQLException {
@@ -127,7 +131,8 @@ final class DatabaseBranch {
                 usable = false;
                 transaction.markForRollback(e);
             }
-            throw e;
+            // A prepare keeps its error, because a cancellation does not prove that it has failed.
+            throw mayBePrepared ? e : transaction.explain(e, session);
         } finally {
             session.running = null;
             lock.unlock();
@@ -234,6 +239,65 @@ final class DatabaseBranch {
 
     boolean isOverlapped() {
         return overlapped;
+    }
+
+    boolean isPreparingInBackground() {
+        return background != null && prepareNanos == 0 && backgroundError == null;
+    }
+
+    /** Returns whether the prepare has succeeded, but perhaps after the participant had stopped waiting for it. */
+    boolean wasSlow() {
+        return prepareNanos > Distance.PATIENCE_NANOS;
+    }
+
+    /** Returns this branch's entry in a report, or null. A connection that is released may be another's already. */
+    synchronized Reports.Session describe() {
+        long number = released ? 0 : SessionNumbers.of(connection);
+        String name = released && prepareNanos == 0 ? null : session.branchName();
+        return number <= 0 && name == null ? null : new Reports.Session(source.database, number, name);
+    }
+
+    /**
+     * Cancels the running statement and rolls back. It does not wait, so a silent server delays no other branch. Such a
+     * server loses its connection after the branch timeout.
+     */
+    void interrupt() {
+        usable = false;
+        Future<?> watchdog = transaction.manager.schedule(this::abortUnlessReturned, transaction.manager.branchTimeout);
+        transaction.manager.background.execute(() -> {
+            cancel();
+            rollback();
+            watchdog.cancel(false);
+        });
+    }
+
+    synchronized void cancelPrepare() {
+        if (isPreparingInBackground()) {
+            cancel();
+        }
+    }
+
+    /** The connection cannot be released, and belong to a different transaction, until the server has answered. */
+    private synchronized void cancel() {
+        Statement statement = session.running;
+        if (!released && statement != null) {
+            quietly(statement::cancel);
+        }
+    }
+
+    private void abortUnlessReturned() {
+        synchronized (returning) {
+            if (!returned) {
+                quietly(() -> connection.abort(Runnable::run));
+            }
+        }
+    }
+
+    private void close() throws SQLException {
+        synchronized (returning) {
+            returned = true;
+        }
+        connection.close();
     }
 
     /** Waits for a prepare in the background, and returns its error or null. The transaction's timeout cancels it. */
@@ -356,7 +420,7 @@ final class DatabaseBranch {
                 if (madeReadOnly) {
                     connection.setReadOnly(false);
                 }
-                connection.close();
+                close();
             }
         } catch (SQLException | RuntimeException | Error e) {
             AssentTransactionManager.LOG.log(Level.WARNING,
@@ -381,14 +445,10 @@ final class DatabaseBranch {
             } catch (InterruptedException e) {
                 interrupted = true;
             }
-            Statement statement = session.running;
-            // A connection that another thread is releasing may soon belong to a different transaction.
-            synchronized (this) {
-                if (!released && attempt >= CANCEL_ATTEMPTS) {
-                    quietly(() -> connection.abort(Runnable::run));
-                } else if (!released && statement != null) {
-                    quietly(statement::cancel);
-                }
+            if (attempt >= CANCEL_ATTEMPTS) {
+                abortUnlessReleased();
+            } else {
+                cancel();
             }
         }
     }
@@ -397,7 +457,7 @@ final class DatabaseBranch {
         quietly(() -> connection.abort(Runnable::run));
         // A pool evicts a connection only after it has seen a call on it fail.
         quietly(() -> Session.query(connection, "SELECT 1"));
-        quietly(connection::close);
+        quietly(this::close);
     }
 
     private void closeStatements() throws SQLException {

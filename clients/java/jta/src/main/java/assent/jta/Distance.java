@@ -12,7 +12,7 @@ final class Distance {
     private static final Duration DEFAULT_THRESHOLD = Duration.ofMillis(5);
     private static final long RECENT_NANOS = Duration.ofMinutes(1).toNanos();
     /** A participant waits this long for a prepare that it does not see running. */
-    private static final long PATIENCE_NANOS = Duration.ofSeconds(1).toNanos();
+    static final long PATIENCE_NANOS = Duration.ofSeconds(1).toNanos();
 
     /** This comes with each branch name, except from a gateway of release 0.4.0. */
     volatile Duration gatewayThreshold;

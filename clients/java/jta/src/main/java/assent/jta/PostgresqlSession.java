@@ -2,6 +2,7 @@ package assent.jta;
 
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.sql.SQLTransactionRollbackException;
 import java.sql.Statement;
 import java.util.UUID;
 
@@ -53,6 +54,11 @@ final class PostgresqlSession extends Session {
     @Override
     boolean isUndoneBy(SQLException error) {
         return false;
+    }
+
+    @Override
+    SQLException deadlock(String message) {
+        return new SQLTransactionRollbackException(message, "40P01");
     }
 
     @Override

@@ -4,6 +4,7 @@ import assent.client.Branch;
 import java.sql.Connection;
 import java.sql.ResultSet;
 import java.sql.SQLException;
+import java.sql.SQLTransactionRollbackException;
 import java.sql.Statement;
 import java.util.ArrayList;
 import java.util.List;
@@ -13,6 +14,8 @@ import java.util.List;
  * can commit any database in one phase. Its subclasses can also prepare. The branch's lock guards every command.
  */
 class Session {
+    private static final int ER_LOCK_DEADLOCK = 1213;
+
     final AssentTransaction transaction;
     final AssentDataSource source;
     final Connection connection;
@@ -20,7 +23,7 @@ class Session {
     /** Whether some work may last although the branch is rolled back. */
     volatile boolean outlastsRollback;
     /** The gateway's name and statements. A branch that may commit in one phase gets them only for its prepare. */
-    Branch named;
+    volatile Branch named;
     boolean sawError;
     private final boolean originalAutoCommit;
     private Integer originalIsolation;
@@ -80,6 +83,16 @@ class Session {
     /** Returns whether the server has undone the whole branch, even if the application continues. */
     boolean isUndoneBy(SQLException error) {
         return state(error).startsWith("40");
+    }
+
+    /** Returns the error with which the server would report a deadlock. */
+    SQLException deadlock(String message) {
+        return new SQLTransactionRollbackException(message, "40001", ER_LOCK_DEADLOCK);
+    }
+
+    /** Returns the name under which the branch is or will be prepared, or null if it has none yet. */
+    String branchName() {
+        return named == null ? null : named.name();
     }
 
     /** Asks the server. If in doubt, the answer is true. */

@@ -11,6 +11,9 @@ final class CommitErrors {
 
     /** Returns null for a cause that those managers do not know. */
     static RuntimeException translate(Throwable cause, Persistence persistence) {
+        if (cause instanceof TemporaryFailureException) {
+            return translate(cause.getCause(), persistence);
+        }
         if (cause instanceof SQLException error && Routes.HAS_JDBC) {
             return new JdbcTransactionManager().getExceptionTranslator().translate("JDBC commit", null, error);
         }

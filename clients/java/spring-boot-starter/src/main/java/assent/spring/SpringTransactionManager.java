@@ -37,6 +37,7 @@ class SpringTransactionManager extends JtaTransactionManager {
         this.manager = manager;
         this.sources = sources;
         this.persistence = persistence;
+        manager.setTransientException(TemporaryFailureException::new);
         if (manager.isOnePhase()) {
             manager.setTimeoutException(TransactionTimedOutException::new);
         }

@@ -1,0 +1,312 @@
+import assent.client.AbortedException;
+import assent.client.AssentClient;
+import assent.jta.AssentTransactionManager;
+import jakarta.transaction.HeuristicMixedException;
+import jakarta.transaction.RollbackException;
+import jakarta.transaction.SystemException;
+import java.io.IOException;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.sql.SQLTransactionRollbackException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
+
+/** Tests deadlocks between databases, timeouts and retries. The checks run at the same time, each with its own row. */
+final class LockChecks {
+    private interface Body {
+        void run(LockChecks test) throws Exception;
+    }
+
+    private static final List<FutureTask<Void>> RUNNING = new ArrayList<>();
+
+    private final Relay relay = new Relay(Bank.GATEWAY);
+    private final Bank bank = new Bank(AssentClient.builder(relay.url).timeout(Bank.PATIENT).build(), Bank.PATIENT);
+    private final AssentTransactionManager manager = bank.manager;
+    private final String row = Bank.newId().substring(0, 18);
+    private final String update = "UPDATE account SET balance = balance + 1 WHERE name = '" + row + "'";
+    private final AtomicInteger runs = new AtomicInteger();
+
+    private LockChecks() throws Exception {
+        for (var pool : Bank.POOLS.values()) {
+            Bank.execute(pool, "INSERT INTO account VALUES ('" + row + "', 0)");
+        }
+    }
+
+    static void run() throws Exception {
+        for (String other : Bank.POOLS.keySet().stream().skip(1).toList()) {
+            check("opposite orders have one victim, which waits in " + other, test -> test.deadlock(other, "ledger"));
+            check("with " + other + ", the victim can also wait in ledger", test -> test.deadlock("ledger", other));
+        }
+        check("retry() commits both transactions of a deadlock", LockChecks::retriedDeadlock);
+        check("a prepare that waits in a cycle is interrupted", test -> test.waitingPrepare(Bank.NEVER));
+        check("an overlapped prepare that waits in a cycle is interrupted", test -> test.waitingPrepare(Duration.ZERO));
+        check("a long wait that is no cycle is reported, outlasts failed reports, and commits", LockChecks::longWait);
+        check("no report leaves in a transaction's first second, or soon after a 404", LockChecks::noReports);
+        for (String name : Bank.POOLS.keySet()) {
+            check("retry() does not repeat a timeout that ends a wait in " + name, test -> test.timeout(name));
+        }
+        check("retry() repeats conflicts and lost connections, and no other errors", LockChecks::conflicts);
+        check("retry() repeats a temporary abort or refusal, after the pause that it asks for", LockChecks::refusals);
+        check("retry() resolves an unknown outcome, and does not repeat a mixed one", LockChecks::unknown);
+        check("retry() changes an id only after a stored abort, and a second call finds the commit", LockChecks::ids);
+        check("retry() gives up at the timeout, and repeats no inner work or one-phase commit", LockChecks::limits);
+        for (FutureTask<Void> each : RUNNING) {
+            each.get();
+        }
+    }
+
+    private static void check(String sentence, Body body) {
+        RUNNING.add(start(() -> {
+            Checks.check(sentence, () -> body.run(new LockChecks()));
+            return null;
+        }));
+    }
+
+    static <T> FutureTask<T> start(Callable<T> work) {
+        FutureTask<T> task = new FutureTask<>(work);
+        new Thread(task).start();
+        return task;
+    }
+
+    private void expect(int balance, String... names) throws SQLException {
+        for (String name : names) {
+            Checks.equal(Bank.query(name, "SELECT balance FROM account WHERE name = '" + row + "' FOR UPDATE"),
+                    List.of(Integer.toString(balance)));
+        }
+    }
+
+    private Void cross(String first, CountDownLatch both, String second) throws Exception {
+        bank.sql(first, update);
+        both.countDown();
+        both.await();
+        bank.sql(second, update);
+        return null;
+    }
+
+    /** Returns the error of the work, after it has checked that the transaction cannot commit. */
+    private SQLException commitUnlessVictim(Checks.Body work) throws Exception {
+        manager.begin();
+        try {
+            work.run();
+        } catch (SQLTransactionRollbackException e) {
+            Checks.fails(SQLTransactionRollbackException.class, e.getMessage(), () -> bank.sql("ledger", "SELECT 1"));
+            Checks.fails(RollbackException.class, e.getMessage(), manager::commit);
+            return e;
+        }
+        manager.commit();
+        return null;
+    }
+
+    private void deadlock(String first, String second) throws Exception {
+        CountDownLatch both = new CountDownLatch(2);
+        FutureTask<SQLException> older = start(() -> commitUnlessVictim(() -> cross(first, both, second)));
+        Checks.eventually(() -> both.getCount() == 1);
+        SQLException younger = commitUnlessVictim(() -> cross(second, both, first));
+        Checks.equal(younger == null, older.get() != null);
+        SQLException error = younger == null ? older.get() : younger;
+        boolean inLedger = (younger == null ? second : first).equals("ledger");
+        Checks.equal(error.getSQLState() + " " + error.getErrorCode(), inLedger ? "40P01 0" : "40001 1213");
+        expect(1, first, second);
+    }
+
+    private void retriedDeadlock() throws Exception {
+        CountDownLatch both = new CountDownLatch(2);
+        FutureTask<Void> other = start(() -> manager.retry(() -> cross("ledger", both, "shop")));
+        manager.retry(() -> cross("shop", both, "ledger"));
+        other.get();
+        expect(2, "ledger", "shop");
+    }
+
+    private void waitingPrepare(Duration overlapThreshold) throws Exception {
+        String table = "ticket_" + row.substring(0, 8);
+        Bank.execute(Bank.POOLS.get("ledger"), "CREATE TABLE " + table + " (n int UNIQUE INITIALLY DEFERRED)");
+        manager.setOverlapThreshold(overlapThreshold);
+        CountDownLatch both = new CountDownLatch(2);
+        FutureTask<SQLException> older = start(() -> commitUnlessVictim(() -> {
+            bank.sql("ledger", "INSERT INTO " + table + " VALUES (1)");
+            cross("ledger", both, "shop");
+        }));
+        Checks.eventually(() -> both.getCount() == 1);
+        manager.begin();
+        bank.sql("shop", update);
+        bank.sql("ledger", "INSERT INTO " + table + " VALUES (1)");
+        both.countDown();
+        try {
+            manager.commit();
+            Checks.equal(older.get() != null, true);
+        } catch (RollbackException e) {
+            Checks.equal(((SQLTransactionRollbackException) e.getCause()).getSQLState(), "40P01");
+            Checks.equal(older.get(), null);
+        }
+        expect(1, "shop");
+        Bank.execute(Bank.POOLS.get("ledger"), "DROP TABLE " + table);
+    }
+
+    private void longWait() throws Exception {
+        List<String> reports = new CopyOnWriteArrayList<>();
+        relay.reportHook = (step, body) -> body.contains("waiter") && reports.add(body) && reports.size() == 2 ? 503 : 0;
+        manager.begin();
+        bank.sql("shop", update);
+        FutureTask<SQLException> waiter = start(() -> commitUnlessVictim(() -> {
+            cross("ledger", new CountDownLatch(1), "ledger");
+            manager.operations().label("waiter");
+            bank.sql("shop", update);
+        }));
+        Checks.eventually(() -> reports.size() >= 6);
+        manager.commit();
+        Checks.equal(waiter.get(), null);
+        expect(2, "ledger", "shop");
+        String token = reports.get(1).replaceAll(".*(\"token\":\"[^\"]+\").*", "$1");
+        Checks.equal(token.startsWith("\"token\"") && reports.get(2).contains(token), true);
+        Checks.equal(reports.get(0).matches(".*\"ledger\",\"session\":\\d+,\"branch\":\"assent-.*"), true);
+    }
+
+    private void noReports() throws Exception {
+        List<String> reports = new CopyOnWriteArrayList<>();
+        relay.reportHook = (step, body) -> reports.add(body) ? 404 : 0;
+        commitUnlessVictim(() -> bank.sql("shop", update));
+        commitUnlessVictim(() -> {
+            bank.sql("shop", update);
+            Checks.eventually(() -> !reports.isEmpty());
+            Thread.sleep(1500);
+        });
+        Checks.equal(reports.size() == 1 && reports.get(0).matches("\\{\"age_ms\":\\d{4,},.*"), true);
+    }
+
+    private void timeout(String name) throws Exception {
+        try (Connection holder = Bank.POOLS.get(name).getConnection()) {
+            holder.setAutoCommit(false);
+            holder.createStatement().execute(update);
+            manager.setTransactionTimeout(2);
+            Checks.fails(SQLException.class, "", () -> manager.retry(() -> {
+                runs.incrementAndGet();
+                try {
+                    return cross(name.equals("shop") ? "ledger" : "shop", new CountDownLatch(1), name);
+                } catch (SQLException e) {
+                    throw new SQLException("this would be repeated without the timeout", "40001", e);
+                }
+            }));
+            holder.rollback();
+        }
+        Checks.equal(runs.get(), 1);
+        expect(0, "ledger", "shop", name);
+    }
+
+    /** Runs a transfer whose first attempt also runs the fault, and returns the number of attempts. */
+    private int transfer(String id, Checks.Body fault) throws Exception {
+        runs.set(0);
+        Callable<Integer> work = () -> {
+            cross("ledger", new CountDownLatch(1), "shop");
+            if (runs.incrementAndGet() == 1) {
+                fault.run();
+            }
+            return runs.get();
+        };
+        return id == null ? manager.retry(work) : manager.retry(id, work);
+    }
+
+    private void failsOnce(Class<? extends Exception> type, String text, Checks.Body fault) {
+        Checks.fails(type, text, () -> transfer(null, fault));
+        Checks.equal(runs.get(), 1);
+    }
+
+    private void raise(String state) throws SQLException {
+        bank.sql("ledger", "DO 'BEGIN RAISE SQLSTATE ''" + state + "''; END'");
+    }
+
+    private void conflicts() throws Exception {
+        for (Checks.Body fault : List.<Checks.Body>of(() -> raise("40001"), () -> raise("55P03"),
+                () -> bank.sql("shop", "SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1205"),
+                () -> bank.sql("shop", "KILL CONNECTION_ID()"),
+                () -> bank.sql("ledger", "SELECT pg_terminate_backend(pg_backend_pid())"))) {
+            Checks.equal(transfer(null, fault), 2);
+        }
+        failsOnce(SQLException.class, "23505", () -> raise("23505"));
+        failsOnce(RollbackException.class, "", manager::setRollbackOnly);
+        failsOnce(IOException.class, "own", () -> {
+            throw new IOException("own");
+        });
+        expect(5, "ledger", "shop");
+    }
+
+    /** Lets the relay answer the next such step itself. */
+    private void answerOnce(String wanted, int status, String body) {
+        AtomicBoolean done = new AtomicBoolean();
+        relay.body = body;
+        relay.hook = (step, path) -> step.equals(wanted) && !done.getAndSet(true) ? status : 0;
+    }
+
+    private void refusals() throws Exception {
+        answerOnce("before PUT", 409, "{\"status\": \"aborted\", \"reason\": \"MAP_CHANGED\"}");
+        Checks.equal(transfer(null, () -> { }), 2);
+        answerOnce("before PUT", 429,
+                "{\"status\": \"refused\", \"reason\": \"OVERLOADED\", \"retry_after\": 1, \"sustained\": true}");
+        long start = System.nanoTime();
+        Checks.equal(transfer(null, () -> { }), 2);
+        Checks.equal(System.nanoTime() - start >= 1_000_000_000, true);
+        failsOnce(RollbackException.class, "CHECK_FAILED", () -> manager.operations().checkValue("dc1/absent", "x"));
+        expect(2, "ledger", "shop");
+    }
+
+    /** After a lost answer, a refusal leaves the outcome unknown at once. */
+    private void loseAnswer(String at, int cancelStatus) {
+        AtomicInteger copies = new AtomicInteger();
+        relay.body = "{\"status\": \"refused\", \"reason\": \"DENIED\"}";
+        relay.hook = (step, path) -> step.equals("before DELETE") ? cancelStatus
+                : step.equals(at) && copies.compareAndSet(0, 1) ? 502
+                : step.equals("before PUT") && copies.compareAndSet(1, 2) ? 403 : 0;
+    }
+
+    private void unknown() throws Exception {
+        Checks.equal(transfer(null, () -> loseAnswer("after PUT", 0)), 1);
+        Checks.equal(transfer(null, () -> loseAnswer("before PUT", 0)), 2);
+        failsOnce(SystemException.class, "unknown", () -> loseAnswer("after PUT", 403));
+        failsOnce(HeuristicMixedException.class, "",
+                () -> answerOnce("after PUT", 500, "{\"status\": \"mixed\", \"reason\": \"CONFLICT\"}"));
+        expect(4, "ledger", "shop");
+    }
+
+    private void ids() throws Exception {
+        Checks.equal(transfer(row, () -> raise("40001")), 2);
+        Checks.equal(Bank.CLIENT.outcome(row).isPresent(), true);
+        String id = row + "-b";
+        Bank.CLIENT.cancel(id);
+        Checks.equal(transfer(id, () -> loseAnswer("before PUT", 0)), 2);
+        Checks.fails(AbortedException.class, "ROLLED_BACK", () -> Bank.CLIENT.outcome(id + ".2"));
+        Checks.fails(RollbackException.class, "under the id " + id + ".3", () -> transfer(id, () -> { }));
+        Checks.equal(runs.get(), 0);
+        expect(2, "ledger", "shop");
+    }
+
+    private void limits() throws Exception {
+        AssentTransactionManager hurried =
+                new AssentTransactionManager(AssentClient.builder(relay.url).timeout(Duration.ofMillis(200)).build());
+        Checks.fails(SQLException.class, "always", () -> hurried.retry(() -> {
+            throw new SQLException("always", "40001");
+        }));
+        manager.begin();
+        failsOnce(SQLException.class, "40001", () -> raise("40001"));
+        manager.rollback();
+        manager.setOnePhase(true);
+        runs.set(0);
+        Checks.fails(SystemException.class, "unknown", () -> manager.retry(() -> {
+            runs.incrementAndGet();
+            bank.sql("shop", update);
+            Bank.HOOK.set(step -> {
+                if (step.matches("after .*ONE PHASE.*")) {
+                    throw new SQLException("the answer was lost", "08S01");
+                }
+            });
+            return null;
+        }));
+        Checks.equal(runs.get(), 1);
+        expect(1, "shop");
+    }
+}
