@@ -190,12 +190,14 @@ export class Transport {
 
   /**
    * A broken connection counts as 503.
-   * @param {string} url @param {string} path @param {RequestInit} init @param {number} ms @param {number} patienceMs
+   * @param {string} url @param {string} path @param {RequestInit} init
+   * @param {number} ms The gateway's timeout, or Infinity if the path takes none. @param {number} patienceMs
    * @returns {Promise<{status: number, json: any, sent: boolean, response?: Response}>}
    */
   #exchange(url, path, init, ms, patienceMs) {
     const request = new AbortController();
-    const headers = { ...this.headers, ...init.headers, "Assent-Timeout": `${Math.ceil(ms)}ms` };
+    const timeout = ms < Infinity && { "Assent-Timeout": `${Math.ceil(ms)}ms` };
+    const headers = { ...this.headers, ...init.headers, ...timeout };
     const answer = fetch(url + path, { ...init, ...lookupOptions(url), headers, signal: request.signal })
       .then(async (response) => {
         const json = await answerOf(response, path.startsWith("/v1/txn/"));
@@ -281,7 +283,7 @@ export class Transport {
     if (performance.now() < this.#reportsResumeAt) return undefined;
     const [url] = this.gateways.choose(new Holds());
     const init = { method: "POST", body: JSON.stringify(report) };
-    const { status, json, response } = await this.#exchange(url, "/v1/blocks", init, REPORT_MS, REPORT_MS);
+    const { status, json, response } = await this.#exchange(url, "/v1/blocks", init, Infinity, REPORT_MS);
     if (status === 404) this.#reportsResumeAt = performance.now() + NO_REPORTS_MS;
     if (response && isPassing(status)) this.gateways.note(url, FAILING);
     return json.reason ? undefined : json;

@@ -27,8 +27,8 @@ final class LockChecks {
     private static final List<FutureTask<Void>> RUNNING = new ArrayList<>();
 
     private final Relay relay = new Relay(Bank.GATEWAY);
-    private final Bank bank = new Bank(AssentClient.builder(relay.url).timeout(Bank.PATIENT).build(), Bank.PATIENT);
-    private final AssentTransactionManager manager = bank.manager;
+    private Bank bank = new Bank(AssentClient.builder(relay.url).timeout(Bank.PATIENT).build(), Bank.PATIENT);
+    private AssentTransactionManager manager = bank.manager;
     private final String row = Bank.newId().substring(0, 18);
     private final String update = "UPDATE account SET balance = balance + 1 WHERE name = '" + row + "'";
     private final AtomicInteger runs = new AtomicInteger();
@@ -45,8 +45,6 @@ final class LockChecks {
             check("with " + other + ", the victim can also wait in ledger", test -> test.deadlock("ledger", other));
         }
         check("retry() commits both transactions of a deadlock", LockChecks::retriedDeadlock);
-        check("a prepare that waits in a cycle is interrupted", test -> test.waitingPrepare(Bank.NEVER));
-        check("an overlapped prepare that waits in a cycle is interrupted", test -> test.waitingPrepare(Duration.ZERO));
         check("a long wait that is no cycle is reported, outlasts failed reports, and commits", LockChecks::longWait);
         check("no report leaves in a transaction's first second, or soon after a 404", LockChecks::noReports);
         for (String name : Bank.POOLS.keySet()) {
@@ -60,6 +58,9 @@ final class LockChecks {
         for (FutureTask<Void> each : RUNNING) {
             each.get();
         }
+        // MariaDB does not name the prepared branch that holds a lock, so each of these checks must have the only one.
+        Checks.check("a prepare that waits in a cycle is interrupted", () -> new LockChecks().waitingPrepare(Bank.NEVER));
+        Checks.check("so is an overlapped prepare", () -> new LockChecks().waitingPrepare(Duration.ZERO));
     }
 
     private static void check(String sentence, Body body) {
@@ -105,6 +106,8 @@ final class LockChecks {
     }
 
     private void deadlock(String first, String second) throws Exception {
+        bank = new Bank(Bank.CLIENT, Bank.PATIENT); // The relay would drop the reports' headers.
+        manager = bank.manager;
         CountDownLatch both = new CountDownLatch(2);
         FutureTask<SQLException> older = start(() -> commitUnlessVictim(() -> cross(first, both, second)));
         Checks.eventually(() -> both.getCount() == 1);
@@ -142,7 +145,9 @@ final class LockChecks {
             manager.commit();
             Checks.equal(older.get() != null, true);
         } catch (RollbackException e) {
-            Checks.equal(((SQLTransactionRollbackException) e.getCause()).getSQLState(), "40P01");
+            if (!(e.getCause() instanceof SQLTransactionRollbackException cause && cause.getSQLState().equals("40P01"))) {
+                throw e;
+            }
             Checks.equal(older.get(), null);
         }
         expect(1, "shop");

@@ -178,6 +178,7 @@ describe("deadlocks", { concurrency: 6 }, () => {
       await holder;
       assert.deepEqual(await balances(row, "ledger", "shop"), [1, 2]);
       const { token } = reports[0].answer;
+      assert.ok(token, reports[0].answer.message);
       assert.deepEqual(reports.slice(0, 3).map((report) => report.token), [undefined, token, token]);
       const { age_ms: age, sessions } = reports.at(-1);
       assert.ok(age > 1000 && sessions.length === NAMES.length && sessions.every((each) => each.session && each.branch));

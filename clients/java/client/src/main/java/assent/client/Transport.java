@@ -255,10 +255,8 @@ final class Transport {
     /** Makes one attempt at one gateway, and returns nothing if there is no response. */
     Optional<Response> postOnce(String path, byte[] body, Duration patience) {
         String base = url();
-        Map<String, String> headers = authorization();
-        headers.put("Assent-Timeout", patience.toMillis() + "ms");
         try {
-            Response response = exchange(base, "POST", path, headers, body, patience);
+            Response response = exchange(base, "POST", path, authorization(), body, patience);
             gateways.note(base, isTemporary(response.status()) ? Health.FAILING : Health.WORKING);
             return Optional.of(response);
         } catch (ExecutionException | IOException | TimeoutException e) {
