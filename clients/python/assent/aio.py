@@ -20,12 +20,14 @@ from .blocking import Step
 from .client import Client, Level
 from .drivers import OpenBranch
 from .errors import Aborted
+from .retry import Retries
 from .threads import Threads
 from .transaction import Operations
 from .transport import back_off
 from .values import Branch, Commit, Data, Entry, Json, Update, change_of, entry_of
 
 T = TypeVar("T")
+Yielded = TypeVar("Yielded")
 
 
 class AsyncTransaction(Operations):
@@ -54,8 +56,8 @@ class AsyncAtomic(Block, AsyncTransaction):
     _is_async = True
     _background = AsyncBackground()
 
-    def __init__(self, client: AsyncClient, id: str | None) -> None:
-        super().__init__(client._blocking, id)
+    def __init__(self, client: AsyncClient, id: str | None, time_limit: float | None = None) -> None:
+        super().__init__(client._blocking, id, client._blocking._new_watch(time_limit))
         self._async_client = client
 
     async def _wait(self, call: Callable[[], T]) -> T:
@@ -79,9 +81,10 @@ class AsyncClient:
 
     def __init__(self, url: str | Sequence[str] = "http://127.0.0.1:7080", *, token: str | None = None,
                  timeout: float = 30, tls: ssl.SSLContext | None = None, id_prefix: str = "",
-                 concurrency: int = 64, one_phase: bool = False, combine: bool | None = None) -> None:
+                 concurrency: int = 64, one_phase: bool = False, combine: bool | None = None,
+                 time_limit: float | None = None) -> None:
         self._blocking = Client(url, token=token, timeout=timeout, tls=tls, id_prefix=id_prefix, one_phase=one_phase,
-                                combine=combine)
+                                combine=combine, time_limit=time_limit)
         self._blocking._threads = Threads(concurrency)
 
     @property
@@ -122,21 +125,43 @@ class AsyncClient:
 
     @asynccontextmanager
     async def atomic(self, connections: Mapping[str, AsyncConnection] | None = None, /, *, id: str | None = None,
-                     within: float = WITHIN_SECONDS, **named: AsyncConnection) -> AsyncIterator[AsyncAtomic]:
+                     within: float = WITHIN_SECONDS, time_limit: float | None = None,
+                     **named: AsyncConnection) -> AsyncIterator[AsyncAtomic]:
         """Does what Client.atomic() does, for PostgreSQL connections of psycopg 3 and asyncpg.
 
         A task that is cancelled before the commit request rolls all branches back. If it is cancelled later, the
         commit continues, and cancel() with the transaction's id returns the outcome.
         """
-        txn = AsyncAtomic(self, id)
+        txn = AsyncAtomic(self, id, time_limit)
         try:
             await txn._begin_all({**(connections or {}), **named}, within, async_branch_on)
             yield txn
             await txn._prepare_all()
             await txn._decide()
-        except BaseException:
+        except BaseException as error:
             await txn._roll_back(*txn._branches)
+            txn._watch.explain(error)
             raise
+
+    async def retry(self, block: Callable[[], AbstractAsyncContextManager[Yielded]],
+                    work: Callable[[Yielded], Awaitable[T]]) -> T:
+        """Does what Client.retry() does, for `async with block() as t: return await work(t)`."""
+        retries = Retries(self._blocking._budget, self._blocking._transport.timeout)
+        while True:
+            try:
+                with retries.attempt() as attempt:
+                    async with block() as yielded:
+                        attempt.note_entry(yielded)
+                        result = await work(yielded)
+                        attempt.note_end()
+                return result
+            except Exception as error:
+                doubtful = attempt.in_doubt(error)
+                if doubtful is not None:
+                    if await self._blocking._threads.call(partial(retries.cancel, doubtful)):
+                        return result
+                pause = retries.pause_after(error, doubtful is not None)
+            await asyncio.sleep(pause)
 
     async def outcome(self, id: str) -> Commit | None:
         return await self._call(partial(self._blocking.outcome, id))

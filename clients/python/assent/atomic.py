@@ -72,14 +72,15 @@ def block_manager(steps: Callable[P, Iterator[Atomic]]) -> Callable[P, BlockMana
 
 @block_manager
 def run_atomically(client: Client, connections: Mapping[str, Connection], id: str | None,
-                   within: float) -> Iterator[Atomic]:
+                   within: float, time_limit: float | None) -> Iterator[Atomic]:
     """Implements Client.atomic()."""
-    txn = Atomic(client, id)
+    txn = Atomic(client, id, client._new_watch(time_limit))
     try:
         run(txn._begin_all(connections, within))
         yield txn
         run(txn._prepare_all())
         run(txn._decide())
-    except BaseException:
+    except BaseException as error:
         run(txn._roll_back(*txn._branches))
+        txn._watch.explain(error)
         raise

@@ -7,7 +7,7 @@ import time
 from contextlib import suppress
 from dataclasses import replace
 from functools import lru_cache
-from typing import TYPE_CHECKING, Any, Callable, Mapping, NoReturn, TypeVar
+from typing import TYPE_CHECKING, Any, Callable, Collection, Mapping, NoReturn, TypeVar
 
 from .background import Background
 from .blocking import Step
@@ -16,9 +16,11 @@ from .errors import Aborted, Error, Mixed, Refused
 from .names import Spare
 from .psycopg_branches import psycopg_branch_on
 from .requests import PARTICIPANT_WAIT_SECONDS, Requests
+from .retry import note_begin
 from .transaction import Operations, new_id
 from .transport import Delivery
 from .values import Branch, Commit
+from .watchdog import Watch
 from .xa import XaBranch
 
 if TYPE_CHECKING:
@@ -37,6 +39,7 @@ class Block(Operations):
     """
 
     committed: Commit | None = None
+    _client: Client
     _sent = False
     _is_async = False  # Whether another thread sends the requests, and continues after a cancellation.
     _id: str
@@ -45,12 +48,16 @@ class Block(Operations):
     _overlaps = False  # Whether _decide() prepares the branches, together with the commit request.
     _background = Background()
     _prepares: Requests
+    _given: Collection[Connection] = ()
+    _id_checked: str | None = None  # The id that is known to have had no outcome.
 
-    def __init__(self, client: Client, id: str | None = None) -> None:
+    def __init__(self, client: Client, id: str | None = None, watch: Watch | None = None) -> None:
         Operations.__init__(self, client._transport, client._id_prefix)
         if id is not None:
             self.id = id
         self._client = client
+        self._watch = watch or client._new_watch()
+        self._attempt = note_begin(self)
         self._delivery = Delivery()
         self._branches: list[OpenBranch] = []
         self._entered: dict[str, None] = {}  # The databases that a framework has seen the block enter, in that order.
@@ -82,6 +89,11 @@ class Block(Operations):
     def commit(self, id: str | None = None) -> NoReturn:
         """Raises RuntimeError, because the transaction commits when its block ends."""
         raise RuntimeError("this transaction commits together with its connections; do not call its commit()")
+
+    def label(self: Self, label: str) -> Self:
+        super().label(label)
+        self._watch.label = label
+        return self
 
     def _op(self: Self, op: str, **members: object) -> Self:
         if self._sent or self._local:
@@ -130,14 +142,29 @@ class Block(Operations):
         open.distance = client._names.distances[database]
         return open
 
+    def _check_id(self, within: float) -> None:
+        """Refuses an id that has an outcome. In retry(), ID.2, ID.3 and so on follow an id that has aborted."""
+        first, numbers = self._id, self._attempt.numbers if self._attempt else {}
+        while True:
+            number = numbers.get(first, 1)
+            self._id = self._id_checked = first if number == 1 else f"{first}.{number}"
+            try:
+                return refuse_reuse(self._client, self._id, within)
+            except Aborted:
+                if self._attempt is None:
+                    raise
+                numbers[first] = number + 1
+
     async def _begin_all(self, connections: Mapping[str, Connection], within: float,
                          make: MakeBranch | None = None) -> None:
+        self._given = connections.values()
         if self._id_known:
-            await self._wait(lambda: refuse_reuse(self._client, self._id, within))
+            await self._wait(lambda: self._check_id(within))
         many = len(connections) > 1
         for database, connection in connections.items():
             open = await self._branch_on(database, connection, within, bracketed=many, counts_writes=many, make=make)
             self._branches.append(open)
+            self._watch.add(database, open.connection, open)
         # A pool's wrapper may belong to this thread. If a connection is given twice, its second begin must fail.
         distant = [open for open in self._branches if open.distance.is_far and open.given is open.connection]
         if len(distant) < 2 or len({id(open.connection) for open in self._branches}) < len(self._branches):
@@ -205,8 +232,11 @@ class Block(Operations):
 
     async def _prepare_all(self, binding: bool = False) -> None:
         """Chooses between one and two phases. With `binding`, the caller relies on a prepare of every write."""
+        self._watch.check()
         self._sort_by_entry()
         await self._verify_all()
+        if self._attempt and self._id not in (self._unsent_id, self._id_checked):  # The block has set its id.
+            await self._wait(lambda: self._check_id(self._within))
         self._transport.entrance.check(self._id, self._ops, self._headers.get("Prefer", ""))
         if self._client._one_phase:
             await self._find_readers()
@@ -256,17 +286,27 @@ class Block(Operations):
             if self._failure is not None:
                 raise self._failure
             await self._commit_locally() if self._local else await self._commit_prepared()
+            self._watch.note_commit()
+            if self._attempt:
+                self._attempt.has_committed = True
             for open in self._readers:
                 with suppress(Exception):
                     if open.begun:
                         await self._step(open, open.commit())
         finally:
+            await self._release()
             await self._undo(self._readers)
+
+    async def _release(self, branches: list[OpenBranch] | None = None) -> None:
+        """Ends the reports and the interrupts for these branches, or for all."""
+        for session in self._watch.remove(None if branches is None else [open.connection for open in branches]):
+            await self._uninterrupted(self._wait(session.release))
 
     async def _commit_locally(self) -> None:
         try:
             if len(self._writers()) > 1:
                 raise RuntimeError("a branch has begun after the prepare; commit all connections together")
+            self._watch.seal()
             for open in [] if self._sent else self._writers():
                 with open.errors():
                     open.settle()
@@ -293,6 +333,7 @@ class Block(Operations):
             self._request = self._body()
             if self._overlaps:
                 return await self._commit_during_prepares(writers)
+        await self._seal()
         try:
             self._sent = True  # From now on, only Assent may finish the branches.
             if not self.empty:
@@ -307,6 +348,17 @@ class Block(Operations):
                 await self._roll_back(*self._branches)
             raise
 
+    async def _seal(self) -> None:
+        """Rolls a doomed block back in place of its commit request."""
+        try:
+            self._watch.seal()
+        except Exception as error:
+            self._failure = error
+            if self._overlaps:
+                await self._uninterrupted(self._prepares.finish(is_urgent=True))
+            await self._roll_back(*self._branches)
+            raise
+
     def _is_unsent(self, error: BaseException | None) -> bool:
         """Whether the error is an interrupt that has preceded the request."""
         return not (error is None or isinstance(error, Error) or self._is_async or self._delivery.is_possible)
@@ -314,6 +366,7 @@ class Block(Operations):
     async def _commit_during_prepares(self, writers: list[OpenBranch]) -> None:
         try:
             await self._prepare_writers()
+            await self._seal()
             self._sent, prepares = True, self._prepares
             request = self._background.new_task()
             try:
@@ -347,6 +400,7 @@ class Block(Operations):
         """Leaves all branches to Assent. A prepare that has reported an error may still have succeeded."""
         prepares = self._prepares
         await prepares.finish(is_urgent=True)
+        await self._release()
         for open in prepares.failed():
             with suppress(Exception):
                 await self._step(open, open.abandon())
@@ -377,6 +431,7 @@ class Block(Operations):
             raise
 
     async def _undo(self, branches: list[OpenBranch]) -> None:
+        await self._release(branches)
         for open in branches:
             if open.begun:
                 await self._step(open, open.roll_back())

@@ -3,25 +3,30 @@
 from __future__ import annotations
 
 import inspect
+import os
 import ssl
+import time
 from contextlib import AbstractContextManager
 from typing import Callable, Generator, Iterator, Literal, Mapping, Sequence, TypeVar
 from urllib.parse import quote
 
-from .atomic import BlockManager, run_atomically
+from .atomic import BlockManager, completed, run_atomically
 from .block import WITHIN_SECONDS
 from .drivers import Connection
 from .errors import Aborted
 from .names import Names
+from .retry import Budget, Retries
 from .snapshot import Snapshot, read_at_point
 from .threads import Threads
 from .transaction import Transaction
 from .transport import Transport, attempts
 from .values import Branch, Commit, Data, Entry, Update, change_of, commit_of, entry_of
+from .watchdog import Watch, Watchdog, check_time_limit
 from .xa import Surveys
 
 Level = Literal["strong", "snapshot", "session", "bounded", "eventual"]
 T = TypeVar("T")
+Yielded = TypeVar("Yielded")
 
 
 class Client:
@@ -31,11 +36,15 @@ class Client:
     timeout: seconds until a call raises Unknown; one attempt gets a third of it.
     id_prefix: begins the ids that the client chooses, and so places their receipts.
     one_phase: a block that writes to at most one database, and has no operations or id, commits there directly.
+    time_limit: seconds after which a block is interrupted and rolled back, unless it has requested its commit.
     """
 
     def __init__(self, url: str | Sequence[str] = "http://127.0.0.1:7080", *, token: str | None = None,
                  timeout: float = 30, tls: ssl.SSLContext | None = None, id_prefix: str = "",
-                 one_phase: bool = False, combine: bool | None = None) -> None:
+                 one_phase: bool = False, combine: bool | None = None, time_limit: float | None = None) -> None:
+        self._time_limit = check_time_limit(time_limit)
+        self._watchdogs: dict[int, Watchdog] = {}  # A forked process has none of its parent's threads.
+        self._budget = Budget()
         self._one_phase = one_phase
         self._surveys: Surveys = {}
         self._transport = Transport([url] if isinstance(url, str) else url, token, timeout, tls)
@@ -44,6 +53,11 @@ class Client:
         self._id_prefix = id_prefix
         self._names = Names(self._transport)
         self._threads = Threads()  # Only callers with asyncio use them.
+
+    def _new_watch(self, time_limit: float | None = None, began: float | None = None) -> Watch:
+        pid = os.getpid()
+        watchdog = self._watchdogs.get(pid) or self._watchdogs.setdefault(pid, Watchdog(self._transport))
+        return Watch(watchdog, check_time_limit(time_limit) or self._time_limit, began)
 
     def close(self) -> None:
         """Closes the connections that are kept for later calls."""
@@ -77,14 +91,34 @@ class Client:
         raise last
 
     def atomic(self, connections: Mapping[str, Connection] | None = None, /, *, id: str | None = None,
-               within: float = WITHIN_SECONDS, **named: Connection) -> BlockManager:
+               within: float = WITHIN_SECONDS, time_limit: float | None = None, **named: Connection) -> BlockManager:
         """Runs a block on DB-API connections, which are given by participant name, and commits in all or in none.
 
         The end of the block raises Aborted, Refused, Unknown, Mixed or the driver's error. If the program stops
         before its commit request, the participants roll back its branches `within` seconds after they were prepared.
         An `id` that has already committed raises Refused with the reason ID_REUSED, and the block is skipped.
+        `time_limit` replaces that of the client.
         """
-        return run_atomically(self, {**(connections or {}), **named}, id, within)
+        return run_atomically(self, {**(connections or {}), **named}, id, within, time_limit)
+
+    def retry(self, block: Callable[[], AbstractContextManager[Yielded]], work: Callable[[Yielded], T]) -> T:
+        """Runs `with block() as t: return work(t)`, and repeats it after a temporary failure until the timeout.
+
+        It resolves an unknown outcome first. It repeats nothing after a commit, or inside another block.
+        """
+        retries = Retries(self._budget, self._transport.timeout)
+        while True:
+            try:
+                with retries.attempt() as attempt, block() as yielded:
+                    attempt.note_entry(yielded)
+                    result = completed(work, work(yielded))
+                    attempt.note_end()
+                return result
+            except Exception as error:
+                if (doubtful := attempt.in_doubt(error)) and retries.cancel(doubtful):
+                    return result
+                pause = retries.pause_after(error, doubtful is not None)
+            time.sleep(pause)
 
     def outcome(self, id: str) -> Commit | None:
         """Raises Aborted if it was. None: the id has no outcome, and may still commit."""

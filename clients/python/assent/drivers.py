@@ -93,6 +93,7 @@ class OpenBranch(ABC):
     overlaps = False  # Whether the commit request may leave before the prepare has ended.
     rejected = False  # Whether the prepare has failed in a way that proves that nothing is prepared.
     descriptor: int | None = None  # A copy of the connection's socket.
+    prepare_has_ended = False  # Whether the prepare has succeeded or failed.
     prepare_seconds = 0.0  # The duration of a successful prepare.
 
     def __init__(self, database: str, connection: Connection, branch: Branch) -> None:
@@ -199,7 +200,10 @@ class OpenBranch(ABC):
 
     async def prepare(self) -> None:
         self.may_be_prepared, start = True, time.monotonic()
-        await self.detach()
+        try:
+            await self.detach()
+        finally:
+            self.prepare_has_ended = True
         self.prepared, self.prepare_seconds = True, time.monotonic() - start
         self.distance.note(self.prepare_seconds)
 

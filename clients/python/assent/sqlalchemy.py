@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any, Callable, Iterable, Iterator, Mapping, Ty
 from weakref import WeakKeyDictionary, WeakSet, ref
 
 from sqlalchemy import Connection, Engine, Pool, __version__, event
-from sqlalchemy.exc import IllegalStateChangeError
+from sqlalchemy.exc import IllegalStateChangeError, OperationalError
 from sqlalchemy.orm import Session, SessionTransaction
 
 from .aio import AsyncClient
@@ -26,8 +26,10 @@ from .block import WITHIN_SECONDS
 from .blocking import Step, run
 from .client import Client
 from .drivers import OpenBranch
-from .errors import Unknown
-from .sqlalchemy_aio import GreenletBackground, adapted_branch_on, in_thread, run_uninterrupted, wait_for_step
+from .errors import Error, Unknown
+from .retry import note_begin
+from .sessions import Execute, execute_and_close
+from .sqlalchemy_aio import GreenletBackground, adapted_branch_on, in_loop, in_thread, run_uninterrupted, wait_for_step
 from .sqlalchemy_snapshot import AsyncSessionSnapshot, read_session, watch_reads
 from .xa import is_write
 
@@ -67,6 +69,7 @@ class SessionAtomic(Atomic):
     def __init__(self, client: Client, is_async: bool) -> None:
         super().__init__(client)
         self._is_async = is_async
+        self._watch.translate = translated
         self._connections: list[ref[Connection]] = []
         self._asked: WeakSet[Connection] = WeakSet()  # SQLAlchemy has asked these to prepare.
 
@@ -76,6 +79,7 @@ class SessionAtomic(Atomic):
             self._background = GreenletBackground()
         self._branches.append(branch)
         self._connections.append(ref(connection))
+        self._watch.add(branch.database, branch.connection, branch, apart_from(connection.engine))
 
     def _awaits_commit(self) -> bool:
         """SQLAlchemy calls no rollback for a connection that it has invalidated."""
@@ -90,7 +94,11 @@ class SessionAtomic(Atomic):
         return wait_for_step(open, step) if open.is_async else await step
 
     def _run(self, step: Step[None]) -> None:
-        run_uninterrupted(step) if self._is_async else run(step)
+        try:
+            run_uninterrupted(step) if self._is_async else run(step)
+        except Exception as error:
+            self._watch.explain(error)
+            raise
 
     def _ask(self, connection: Connection) -> None:
         """The last connection prepares all branches, after the listeners of each one have run."""
@@ -126,6 +134,27 @@ class SessionAtomic(Atomic):
         self._prepared = False
         if any(open.begun for open in branches):
             self._run(self._roll_back(*branches))
+        self._watch.remove(open.connection for open in branches)
+
+
+def translated(error: Exception) -> Exception:
+    result: Exception = error if isinstance(error, Error) else OperationalError(None, None, error)
+    return result
+
+
+def apart_from(engine: Engine) -> Execute:
+    """A statement gets a pool of its own, because the engine's may have no free connection."""
+    def execute(statement: str) -> None:
+        connection = engine.pool.recreate().connect()
+        connection.detach()
+        execute_and_close(connection, statement)
+
+    return in_loop(execute) if engine.dialect.is_async else execute
+
+
+def explain_interrupt(context: Any) -> None:
+    if context.connection is not None and (member := members.get(context.connection)) is not None:
+        member.txn._watch.explain(context.original_exception)
 
 
 @contextmanager
@@ -193,13 +222,13 @@ class TwoPhase:
         txn = SessionAtomic(self.client, connection.dialect.is_async)
         branch = self.branch_on(connection, txn)
         branch.errors = partial(errors_of, ref(connection))
+        txn._join(connection, branch)
         try:
             txn._run(txn._step(branch, branch.begin()))
         except BaseException:
             txn._abandon(branch)
             raise
         members[connection] = connection.info["assent"] = Member(branch, txn)
-        txn._join(connection, branch)
 
     def do_prepare_twophase(self, connection: Connection, xid: object) -> None:
         if connection in members:
@@ -223,6 +252,8 @@ class TwoPhase:
             return
         member = members.pop(connection)
         member.txn._abandon(member.branch)
+        if member.txn._watch.is_doomed and not member.branch.undone:
+            connection.invalidate()  # The interrupt has ended it, and the pool would log its failure to reset it.
 
     def do_commit_twophase(self, connection: Connection, xid: object, is_prepared: bool = True,
                            recover: bool = False) -> None:
@@ -274,6 +305,8 @@ def roll_back_abandoned(driver: object, record: Any, state: Any) -> None:
     member = record.info.pop("assent", None) if record is not None else None
     if member is not None and state.asyncio_safe:
         member.txn._abandon(member.branch)
+    elif member is not None:
+        member.txn._watch.remove([member.branch.connection])
 
 
 def blocking(client: Client | AsyncClient) -> Client:
@@ -317,6 +350,7 @@ def enlist(client: Client | AsyncClient, engines: Mapping[str, Engine | AsyncEng
         watch_reads(engine, database)
         if not event.contains(engine, "before_cursor_execute", note_entry):
             event.listen(engine, "before_cursor_execute", note_entry)
+            event.listen(engine, "handle_error", explain_interrupt)
         if engine.dialect.is_async and not event.contains(engine, "after_cursor_execute", note_write):
             event.listen(engine, "after_cursor_execute", note_write)
         replacement = TwoPhase(client, database, within)
@@ -333,6 +367,7 @@ def watch_transaction(session: Session, root: SessionTransaction) -> None:
     if not session.twophase or root.parent is not None:
         return
     reference: Any = ref(root)
+    note_begin()
 
     def prepare() -> None:
         binding.add(reference())
@@ -342,7 +377,8 @@ def watch_transaction(session: Session, root: SessionTransaction) -> None:
         try:
             keeping_errors(SessionTransaction.commit, root := reference(), *arguments, **named)
         except BaseException:
-            if (txn := transactions.get(root)) is not None and txn._overlaps and txn._failure and not txn._sent:
+            txn = transactions.get(root)
+            if txn is not None and (txn._overlaps or txn._watch.is_doomed) and txn._failure and not txn._sent:
                 root.rollback()  # SQLAlchemy does that after a failed prepare, but has taken this one for the commit.
             raise
 
@@ -415,6 +451,7 @@ def claim_branch(session: Session, root: SessionTransaction, connection: Connect
     if member is None:
         unenlisted[root] = repr(connection.engine.url)  # The representation hides the password.
     elif root in transactions:
+        member.txn._watch.release()
         member.txn = transactions[root]
         member.txn._join(connection, member.branch)
         root._connections.pop(Keys, None)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from typing import Awaitable, Callable, Collection, TypeVar, cast
 
 from sqlalchemy.util import concurrency
@@ -12,6 +13,7 @@ from .blocking import Step, run
 from .client import Client
 from .drivers import Connection, OpenBranch, is_psycopg
 from .errors import Error
+from .sessions import Execute
 from .values import Branch
 
 T = TypeVar("T")
@@ -23,6 +25,12 @@ def wait_for(step: Awaitable[T]) -> T:
 
 def in_thread(client: Client, call: Callable[[], T]) -> T:
     return wait_for(client._threads.call(call))
+
+
+def in_loop(execute: Execute) -> Execute:
+    """Lets another thread call a function that needs the current event loop."""
+    loop = asyncio.get_running_loop()
+    return lambda text: asyncio.run_coroutine_threadsafe(concurrency.greenlet_spawn(execute, text), loop).result()
 
 
 def run_uninterrupted(step: Step[None]) -> None:

@@ -22,6 +22,7 @@ from .values import Json, as_bytes
 SILENCE_SECONDS = 25.0  # a gateway answers, or tells a watch its position, within ten
 BRIEF_SECONDS = 0.1  # An exchange waits one second longer than it asks the gateway to.
 PROBE_SECONDS = 2.0
+REPORT_PATH, REPORT_SECONDS = "/v1/blocks", 2.0
 PATIENCE_SECONDS_MIN = 0.5  # However short its branch timeout is, a block waits this long for a response.
 URGENT_PAUSE_SECONDS = 0.1
 OUTAGE_SECONDS = 5.0  # A block may hold locks, so it waits only this long for a cluster that cannot commit.
@@ -187,7 +188,9 @@ class Transport:
                 connection.connect()
             else:
                 connection.sock.settimeout(connection.timeout)
-            headers = {**self.headers, **extra, "Assent-Timeout": f"{int(seconds * 1000) + 1}ms"}
+            headers = {**self.headers, **extra}
+            if path != REPORT_PATH:  # It takes no timeout.
+                headers["Assent-Timeout"] = f"{int(seconds * 1000) + 1}ms"
             for delivery in deliveries:
                 delivery.is_possible = True
             connection.request(method, base_path(url) + path, body, headers)
@@ -287,6 +290,18 @@ class Transport:
         except Refused as error:
             if error.reason != "NO_ROUTE":
                 raise
+
+    def report(self, body: bytes) -> tuple[int, Json]:
+        """Makes one attempt to report a running block. Returns the status and the answer."""
+        url = self.gateways.choose((), self.probe) or self.urls[0]
+        try:
+            response, text = self.exchange(url, "POST", REPORT_PATH, body, REPORT_SECONDS, REPORT_SECONDS, {}, [])
+        except (OSError, HTTPException):
+            self.gateways.note(url, Health.SILENT)
+            raise
+        if is_passing(response.status):
+            self.gateways.note(url, Health.FAILING)
+        return response.status, answer_of(response.status, text)
 
     def confirm(self, id: str, within: float, first: float) -> bool:
         """Waits for the databases to confirm a commit that was requested at the time `first`. It raises only Mixed."""

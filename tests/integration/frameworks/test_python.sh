@@ -6,6 +6,7 @@
 . "$(dirname "$0")/../databases.sh"
 . "$(dirname "$0")/../gateway.sh"
 . "$(dirname "$0")/conformance/conformance.sh"
+. "$(dirname "$0")/lock_waits.sh"
 . "$(dirname "$0")/mixed.sh"
 
 here=$(dirname "$0")/python
@@ -21,6 +22,7 @@ ok 'it imports without any driver or framework' env PYTHONPATH="$WORK/site" /usr
 
 with_mysql
 servers_make
+show_lock_waits
 for db in "${databases[@]}"; do
     $db 'CREATE TABLE item (id varchar(80) PRIMARY KEY)'
     printf '[client]\nuser=app\npassword=sesame\ndatabase=bank\nsocket=%s\n' "$WORK/$db/socket" >"$WORK/$db.options"
@@ -52,12 +54,12 @@ example dbapi "$LEDGER" "$WORK/shop.options"
 example sqlalchemy "${LEDGER/:/+psycopg:}" "mysql+pymysql://?read_default_file=$WORK/shop.options"
 example django "$WORK/ledger" "$WORK/shop.options"
 
-for heading in 'DB-API drivers' asyncio; do
+for heading in 'DB-API drivers' 'Retry a block' asyncio; do
     blocks_of python "$heading" python | sed "s|http://127.0.0.1:7080|$GATEWAY|; s|postgresql://app@localhost/bank|$LEDGER|
         s|~/.my.cnf|$WORK/shop.options|" >"$WORK/guide.py"
     ok "the guide's program under \"$heading\" runs" /usr/bin/python3 -B "$WORK/guide.py"
 done
-is 'both have moved the money' "$(balances)" '850 1150 90'
+is 'all have moved the money' "$(balances)" '820 1180 90'
 
 # The server `copy` has the tables of shop, but no participant.
 mkdir -p "$WORK/copy/data"
@@ -72,6 +74,7 @@ server_kill copy
 conforms python /usr/bin/python3 -B "$FRAMEWORKS/conformance/adapter.py"
 python_tests test_drivers test_orms test_reports test_asyncio test_async_atomic test_every_step test_distant
 ASSENT_PROGRAM=$ASSENT python_tests test_one_phase test_django_settings test_tools
+python_tests test_locks test_retry
 python_tests test_django_libraries test_snapshots test_django_differential test_sqlalchemy_differential
 if [ "${STRIDE-}" = 1 ]; then
     . "$here/release.sh"

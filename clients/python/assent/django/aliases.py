@@ -58,6 +58,7 @@ class Alias(ABC):
         if self.group is not None:
             self.wrapper.validate_thread_sharing()
             self.guard.release()
+            self.group.release(self)
         own() if own else type(self.wrapper).close(self.wrapper)
 
     def begin(self, frame: Frame, enter: Method) -> None:
@@ -74,6 +75,8 @@ class Alias(ABC):
 
     def close(self) -> None:
         self.guard.release()
+        if self.group is not None:
+            self.group.release(self)
         self.group = self.branch = None
 
     def has_failed(self) -> bool:

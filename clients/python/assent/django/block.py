@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from contextlib import ExitStack, contextmanager
+from functools import partial
 from typing import Any, Iterable, Iterator, Mapping
 
 from django.db import connections, transaction
@@ -14,17 +15,18 @@ from ..client import Client
 from ..drivers import OpenBranch
 from .checks import check_django
 from .config import named_aliases
-from .errors import advice_for_tests, django_errors, marked_for_rollback
+from .errors import advice_for_tests, django_errors, marked_for_rollback, translated
 from .joint_commit import JointCommit, commit_unobserved
 from .nesting import methods
 from .outermost import Method, Outermost, roll_back_together
 from .stand_in import Step
-from .wrappers import Wrapper, connect, in_test_case
+from .wrappers import Wrapper, connect, execute_apart, in_test_case
 
 
 @block_manager
 def atomic(client: Client, aliases: Mapping[str, str] | None = None, /, *, id: str | None = None,
-           within: float = WITHIN_SECONDS, label: str = "", **named: str) -> Iterator[Atomic]:
+           within: float = WITHIN_SECONDS, label: str = "", time_limit: float | None = None,
+           **named: str) -> Iterator[Atomic]:
     """Does what Client.atomic() does, for the database aliases that are given by participant name.
 
     It is also a decorator. It must be the outermost atomic block of each alias. Functions that are registered with
@@ -50,7 +52,10 @@ def atomic(client: Client, aliases: Mapping[str, str] | None = None, /, *, id: s
             branches.close()
 
     with advice_for_tests(wrappers.values()), Blocks(wrappers, "atomic", branches) as blocks:
-        txn = branches.enter_context(client.atomic(blocks.drivers(), id=id, within=within))
+        txn = branches.enter_context(client.atomic(blocks.drivers(), id=id, within=within, time_limit=time_limit))
+        txn._watch.translate = partial(translated, wrappers.values())
+        for session in txn._watch.sessions.values():
+            session.execute = partial(execute_apart, wrappers[session.database])
         blocks.enter()
         with ExitStack() as observers:
             for branch in txn._branches if len(wrappers) > 1 else ():

@@ -12,7 +12,7 @@ from django.core.exceptions import ImproperlyConfigured
 from ..block import WITHIN_SECONDS
 from ..client import Client
 
-CLIENT_KEYS = ("TOKEN", "TIMEOUT", "TLS", "ID_PREFIX", "ONE_PHASE", "COMBINE")
+CLIENT_KEYS = ("TOKEN", "TIMEOUT", "TLS", "ID_PREFIX", "ONE_PHASE", "COMBINE", "TIME_LIMIT")
 KEYS = ("URL", "DATABASES", "WITHIN", *CLIENT_KEYS)
 
 named_aliases: dict[str, str] = {}

@@ -60,6 +60,14 @@ def django_errors(wrappers: Iterable[Any]) -> Iterator[None]:
         raise
 
 
+def translated(wrappers: Iterable[Any], error: Exception) -> Exception:
+    try:
+        with django_errors(wrappers):
+            raise error
+    except Exception as result:
+        return result
+
+
 @contextmanager
 def advice_for_tests(wrappers: Iterable[Any]) -> Iterator[None]:
     try:

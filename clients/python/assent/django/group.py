@@ -7,6 +7,7 @@ one already covers the alias. Every block therefore rolls back all blocks that w
 from __future__ import annotations
 
 import os
+import time
 from functools import partial
 from typing import Any
 
@@ -14,12 +15,15 @@ from ..atomic import Atomic
 from ..blocking import run
 from ..drivers import report_mixed
 from ..errors import Aborted, Refused
+from ..retry import note_begin
+from ..watchdog import Watch
 from .aliases import Alias
 from .config import config
-from .errors import advice_for_tests, django_errors, marked_for_rollback, operational
+from .errors import advice_for_tests, django_errors, marked_for_rollback, operational, translated
 from .internal import is_internal
 from .joint_commit import JointCommit, commit_unobserved
 from .outermost import Method, Outermost
+from .wrappers import Wrapper, execute_apart
 
 
 class Frame(Outermost):
@@ -36,6 +40,7 @@ class Frame(Outermost):
     def undo(self) -> None:
         alias, txn = self.alias, self.group.txn
         try:
+            self.group.release(alias)
             if txn is not None and alias.branch is not None:
                 txn._branches.remove(alias.branch)
             # After a request, only Assent finishes a branch. A pool may have lent a closed connection again.
@@ -45,8 +50,13 @@ class Frame(Outermost):
             alias.close()
 
 
+def as_operational(wrappers: set[Wrapper], error: Exception) -> Exception:
+    return operational(error) if isinstance(error, Aborted) else translated(wrappers, error)
+
+
 class Group:
     txn: Atomic | None = None  # It exists only if the transaction may need Assent.
+    watch: Watch | None = None  # It exists only with `txn`, several aliases or a time limit.
     discarded: str | None = None  # An alias that was rolled back without an exception.
 
     def __init__(self, in_test_case: bool) -> None:
@@ -54,6 +64,22 @@ class Group:
         self.members: list[Alias] = []  # They commit in the reverse order, as their blocks would without Assent.
         self.frames: list[Frame] = []
         self.process = os.getpid()
+        self.began, self.attempt = time.monotonic(), note_begin()
+
+    def watch_members(self) -> Watch:
+        if self.watch is None:
+            self.watch = config().client._new_watch(began=self.began)
+            self.wrappers: set[Wrapper] = set()
+            self.watch.translate = partial(as_operational, self.wrappers)
+        for alias in [] if self.in_test_case else self.members:
+            if not alias.wrapper.closed_in_transaction:
+                self.wrappers.add(alias.wrapper)
+                self.watch.add(alias.database, alias.driver, alias.branch, partial(execute_apart, alias.wrapper))
+        return self.watch
+
+    def release(self, alias: Alias) -> None:
+        if self.watch is not None:
+            self.watch.release([alias.driver])
 
     def used(self) -> list[Alias]:
         return [alias for alias in self.members if alias.is_used()]
@@ -65,7 +91,7 @@ class Group:
     def coordinate(self) -> Atomic:
         """Makes a branch of each member's transaction."""
         if self.txn is None:
-            self.txn = Atomic(config().client)
+            self.txn = Atomic(config().client, watch=self.watch_members())
         for alias in self.members:
             if alias.branch is None and not self.in_test_case and not alias.wrapper.closed_in_transaction:
                 with alias.wrapper.wrap_database_errors:
@@ -73,6 +99,7 @@ class Group:
                 branch.within, branch.errors = config().within, partial(django_errors, [alias.wrapper])
                 branch.distance = config().client._names.distances[alias.database]
                 self.txn._branches.append(branch)
+                self.watch_members()
         return self.txn
 
     def enter(self, alias: Alias, block: Any, enter: Method) -> Frame:
@@ -85,6 +112,8 @@ class Group:
             self.members.append(alias)
             if self.frames:
                 self.note_company()
+            if self.frames or config().client._time_limit:
+                self.watch_members()
         elif len(self.members) > 2:
             self.nest(alias)
         self.frames.append(frame)
@@ -109,10 +138,21 @@ class Group:
                 self.end(self.frames.pop())
         except BaseException as later:
             error = later
+            self.explain(error)
             raise
+        else:
+            self.explain(error)
         finally:
             if self.frames and (outer := self.frames[-1]).is_left:
                 self.exit(outer, outer.error if error is None else error)
+
+    def explain(self, error: BaseException | None) -> None:
+        """A doomed transaction also fails if the application has swallowed the error of the interrupt."""
+        if self.watch is not None and self.watch.is_doomed:
+            if error is not None:
+                self.watch.explain(error)
+            elif not self.frames:
+                raise self.watch.verdict()
 
     def end(self, frame: Frame) -> None:
         frames, wrapper = [frame, *frame.held.values()], frame.wrapper
@@ -204,6 +244,8 @@ class Group:
             else:
                 for alias in members:
                     alias.guard.finish()
+                if self.watch is not None:
+                    self.watch.seal()
                 for alias in members if used is members else [each for each in members if each not in used] + used:
                     try:
                         alias.commit()
@@ -212,6 +254,8 @@ class Group:
                             raise
         except (Aborted, Refused) as error:
             raise operational(error) from error
+        if self.attempt is not None:
+            self.attempt.has_committed = True
         for alias in members:
             alias.close()
 

@@ -4,6 +4,8 @@ from typing import Any
 
 from django.db.backends.base.base import BaseDatabaseWrapper
 
+from ..sessions import execute_and_close
+
 Wrapper = Any
 """An element of django.db.connections."""
 
@@ -29,6 +31,11 @@ def in_test_case(wrapper: Wrapper) -> bool:
 def is_test_database(wrapper: Wrapper) -> bool:
     """Parallel tests append a number to the name."""
     return str(wrapper.settings_dict["NAME"]).startswith(wrapper.settings_dict["TEST"]["NAME"] or "test_")
+
+
+def execute_apart(wrapper: Wrapper, statement: str) -> None:
+    """Any thread may call it."""
+    execute_and_close(wrapper.get_new_connection(wrapper.get_connection_params()), statement)
 
 
 def connect(wrapper: Wrapper) -> None:

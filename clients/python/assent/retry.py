@@ -1,0 +1,179 @@
+"""Runs a block again after a temporary failure."""
+
+from __future__ import annotations
+
+import sys
+import time
+from contextlib import contextmanager
+from contextvars import ContextVar
+from typing import TYPE_CHECKING, Any, Iterator
+
+from .errors import Aborted, Error, Refused, Unknown
+from .sessions import driver_of
+from .transport import back_off
+from .watchdog import is_database_error, running
+
+if TYPE_CHECKING:
+    from .block import Block
+
+TEMPORARY_REASONS = frozenset((
+    "CONFLICT", "TIMED_OUT", "RESTARTED", "RECOVERED", "UNREACHABLE", "OVERLOADED", "STALE_TXID", "STOPPING", "CHANGED",
+    "MAP_CHANGED", "NO_LEASE", "NOT_SENT", "READ_TIMED_OUT", "TOO_STALE", "NO_POINT", "CONNECTION"))
+# These are a serialization failure, a deadlock, a lock timeout, and the ways to lose or miss a connection.
+TEMPORARY_STATES = ("40001", "40P01", "55P03", "08", "57P01", "57P02", "57P03")
+CONFLICT_NUMBERS = (1020, 1205, 1213, 1613, 1614, 3572)
+CONNECTION_NUMBERS = (0, 1053, 1927, 2002, 2003, 2006, 2013, 2055, 4031)  # PyMySQL has 0 for a closed connection.
+MASKING_NUMBERS = (1305, 1399)  # The rollback of a savepoint fails with these after a deadlock.
+
+# The budget allows 250 retries a second and four for each commit, and can save up 1,000.
+RETRY_SECONDS = 0.004
+SAVED_SECONDS = 1000 * RETRY_SECONDS
+BUDGET_WAIT_SECONDS = 1.0
+
+current: ContextVar[Attempt | None] = ContextVar("assent_attempt", default=None)
+
+
+class Budget:
+    """Paces the retries of a client. Threads share it without a lock, because a race costs one further retry."""
+
+    spent_until = 0.0
+
+    def spend(self) -> float | None:
+        """Returns the wait before a retry, or None if the budget is exhausted."""
+        now = time.monotonic()
+        if (owed := self.spent_until - now - SAVED_SECONDS) > BUDGET_WAIT_SECONDS:
+            return None
+        self.spent_until = max(self.spent_until, now) + RETRY_SECONDS
+        return max(0, owed)
+
+    def earn(self) -> None:
+        self.spent_until -= 4 * RETRY_SECONDS
+
+
+def is_temporary_in_database(error: BaseException | None) -> bool:
+    if error is None or not is_database_error(error):
+        return False
+    if getattr(error, "connection_invalidated", False):
+        return True
+    driver = driver_of(error)
+    state = getattr(error, "sqlstate", None) or getattr(error, "pgcode", None)
+    if driver in ("pymysql", "MySQLdb", "asyncmy"):
+        number = error.args[0] if error.args else None
+        return (number in CONFLICT_NUMBERS + CONNECTION_NUMBERS
+                or number in MASKING_NUMBERS and is_temporary_in_database(error.__context__))
+    if state:
+        return bool(state.startswith(TEMPORARY_STATES))
+    if driver is None:
+        return is_temporary_in_database(getattr(error, "orig", None) or error.__cause__)
+    return type(error).__name__ in ("OperationalError", "ConnectionTimeout")  # libpq's own errors have no SQLSTATE.
+
+
+def is_inside_block() -> bool:
+    if any(watch.is_running() for watch in running.get()):
+        return True
+    django = sys.modules.get("django.db")
+    if django is None or not sys.modules["django.conf"].settings.configured:
+        return False
+    wrappers = django.connections.all(initialized_only=True)
+    return any(not block._from_testcase for wrapper in wrappers for block in wrapper.atomic_blocks)
+
+
+class Attempt:
+    """One run of a block. The transactions that begin during it record their progress here."""
+
+    is_entered = False
+    is_savepoint = False
+    is_managed = False  # Whether a transaction has begun whose commit the package will see.
+    is_ending = False  # Whether the work has returned.
+    is_opaque = False  # Whether the block may commit unnoticed from now on.
+    has_committed = False  # After any commit, an error may be a hook's, and a repetition would apply work twice.
+
+    def __init__(self, numbers: dict[str, int]) -> None:
+        self.numbers = numbers  # For each id of the application, the first number that may have no stored abort.
+        self.blocks: list[Block] = []
+
+    def note_entry(self, yielded: object) -> None:
+        self.is_entered, self.is_savepoint = True, getattr(yielded, "nested", False) is True
+
+    def note_end(self) -> None:
+        self.is_ending, self.is_opaque = True, not self.is_managed
+
+    def connections(self) -> list[Any]:
+        return [connection for block in self.blocks for connection in block._given]
+
+    def block_of(self, error: Error) -> Block | None:
+        return next((block for block in self.blocks if block._id == error.id), None)
+
+    def in_doubt(self, error: Exception) -> Block | None:
+        """Returns the block whose id must be cancelled before anything else."""
+        is_deciding = self.is_ending and not self.has_committed
+        return self.block_of(error) if is_deciding and isinstance(error, Unknown) else None
+
+    def is_temporary(self, error: Exception) -> bool:
+        if not isinstance(error, Error):
+            return is_temporary_in_database(error)
+        failure = error.args[0]
+        if isinstance(error, Unknown):  # Only a read has this member without a value.
+            return failure.get("id", "") is None and error.reason in TEMPORARY_REASONS
+        if not isinstance(error, (Aborted, Refused)) or "time_limit" in failure:
+            return False
+        if error.reason == "SQL_FAILED" and not error.sqlstate and error.txid and (block := self.block_of(error)):
+            return not any(op["op"] == "sql" for op in block._ops)  # A participant has not found a branch in time.
+        return (error.reason in TEMPORARY_REASONS or error.retry_after is not None or "temporary" in failure
+                or (error.sqlstate or "").startswith(TEMPORARY_STATES))
+
+
+def note_begin(block: Block | None = None) -> Attempt | None:
+    if (attempt := current.get()) is not None:
+        attempt.is_managed = True
+        attempt.blocks += [block] if block else []
+    return attempt
+
+
+class Retries:
+    """The attempts of one call. Its timeout counts from the first failure, which may itself take that long."""
+
+    def __init__(self, budget: Budget, timeout: float) -> None:
+        self.budget, self.timeout, self.pauses = budget, timeout, back_off()
+        self.end: float | None = None
+        self.numbers: dict[str, int] = {}
+        self.last: tuple[Attempt, Exception] | None = None
+
+    @contextmanager
+    def attempt(self) -> Iterator[Attempt]:
+        outer, self.current = current.get(), Attempt(self.numbers)
+        token = current.set(self.current)
+        try:
+            yield self.current
+            self.budget.earn()
+        finally:
+            current.reset(token)
+            if outer is not None:
+                outer.has_committed |= self.current.has_committed
+
+    def cancel(self, block: Block) -> bool:
+        """Returns whether the block has committed. Raises Unknown or Mixed."""
+        block.committed = block._client.cancel(block._id)
+        if block.committed is not None and (outer := current.get()) is not None:
+            outer.has_committed = True
+        return block.committed is not None
+
+    def pause_after(self, error: Exception, is_cancelled: bool) -> float:
+        """Returns the seconds until the next attempt, or raises the error for the caller."""
+        attempt, now = self.current, time.monotonic()
+        if self.last and not attempt.is_entered and is_database_error(error) and (same := attempt.connections()) and (
+                list(map(id, same)) == list(map(id, self.last[0].connections()))):
+            raise self.last[1]  # The block has no new connection in place of the one that it has lost.
+        if is_cancelled and isinstance(error, Error):
+            cause, error = error, Aborted({"reason": "CANCELLED", "id": error.id, "message": "the commit had no "
+                                           "answer, so its id was cancelled; nothing has committed"})
+            error.__cause__ = cause
+        elif attempt.has_committed or attempt.is_opaque or not attempt.is_temporary(error):
+            raise error
+        self.end, self.last = self.end or now + self.timeout, (attempt, error)
+        pause = next(self.pauses) + (getattr(error, "retry_after", None) or 0)
+        if attempt.is_savepoint or is_inside_block() or now + pause >= self.end:
+            raise error
+        if (owed := self.budget.spend()) is None:
+            raise error
+        return max(pause, owed)

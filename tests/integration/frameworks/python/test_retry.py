@@ -1,0 +1,193 @@
+"""The rules of Client.retry()."""
+
+import asyncio
+import time
+from contextlib import closing
+from unittest import mock
+
+import assent
+import assent.django
+import assent.sqlalchemy
+import django.db
+import psycopg
+import sqlalchemy
+from assent.transport import Transport
+from bank import DEADLINE, DRIVERS, GATEWAY, Case, connect, engine, execute, insert, prepared, rows
+from django.db import connections, transaction
+from harness import eventually, fresh
+from sqlalchemy.orm import sessionmaker
+from test_async_atomic import open_asyncpg
+
+NAMES = "ledger", "shop"
+RAISE = "DO $$ BEGIN RAISE SQLSTATE '%s'; END $$"
+SIGNAL = "SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = %d"
+CONFLICTS = [*(("ledger", RAISE % state) for state in ("40001", "40P01", "55P03")),
+             *(("shop", SIGNAL % number) for number in (1205, 1213))]
+LOSSES = [("ledger", "SELECT pg_terminate_backend(pg_backend_pid())"), ("shop", "KILL CONNECTION_ID()")]
+
+
+def failure(kind, reason, **more):
+    return kind({"reason": reason, "message": "injected", **more})
+
+
+def fail(error):
+    raise error
+
+
+class Retry(Case):
+    def setUp(self):
+        self.db = self.enterContext(assent.Client(GATEWAY, timeout=DEADLINE))
+        self.connect()
+
+    def tearDown(self):
+        eventually(lambda: not prepared())
+
+    def connect(self, drivers=DRIVERS[0]):
+        self.c = {name: self.enterContext(closing(connect(name, drivers))) for name in NAMES}
+        return self.c
+
+    def retry(self, *faults, block=None, run=None, **options):
+        """Each attempt writes its number and then meets the next fault. Returns the number of the last one."""
+        self.prefix, self.runs = fresh(), 0
+
+        def work(t):
+            self.runs += 1
+            execute_in = run or (lambda _, name, statement: execute(self.c[name], statement))
+            for name in NAMES:
+                execute_in(t, name, insert(f"{self.prefix}{self.runs}"))
+            for fault in faults[self.runs - 1:self.runs]:
+                fault(t) if callable(fault) else execute_in(t, *fault)
+            return self.runs
+
+        return self.db.retry(block or (lambda: self.db.atomic(self.c, **options)), work)
+
+    def commits(self, attempt, *faults, **options):
+        self.assertEqual(self.retry(*faults, **options), attempt)
+        self.assertEqual(rows(self.prefix), [str(attempt)] * 2)
+
+    def runs_once(self, error, *faults, **options):
+        with self.assertRaises(error) as caught:
+            self.retry(*faults, **options)
+        self.assertEqual(self.runs, 1)
+        return caught.exception
+
+    def test_retry_repeats_conflicts_and_lost_connections_with_every_driver(self):
+        for drivers in DRIVERS:
+            self.connect(drivers)
+            self.commits(6, *CONFLICTS)
+            self.commits(3, *LOSSES, block=lambda drivers=drivers: self.db.atomic(self.connect(drivers)))
+
+    def test_retry_gives_up_if_the_block_has_no_new_connection(self):
+        self.runs_once(psycopg.errors.AdminShutdown, LOSSES[0])
+
+    def test_retry_repeats_django_blocks_but_not_after_a_hook_or_inside_another(self):
+        def run(_, name, statement):
+            with transaction.atomic(using=name):
+                execute(connections[name], statement)
+
+        own = {"block": lambda: transaction.atomic(using="ledger"), "run": run}
+        named = {"block": lambda: assent.django.atomic(self.db, ledger="ledger", shop="shop"), "run": run}
+        for options in own, named:
+            self.commits(3, CONFLICTS[0], CONFLICTS[4], **options)
+            self.commits(2, LOSSES[0], **options)
+            self.runs_once(assent.Aborted, lambda _: transaction.on_commit(
+                lambda: fail(failure(assent.Aborted, "CONFLICT")), using="ledger"), **options)
+        self.runs_once(assent.Aborted, lambda _: transaction.on_commit(
+            lambda: fail(failure(assent.Aborted, "CONFLICT")), using="plain-ledger"),
+            block=lambda: transaction.atomic(using="plain-ledger"), run=lambda *_: None)
+        with transaction.atomic(using="ledger"):
+            self.runs_once(django.db.OperationalError, CONFLICTS[0], **own)
+
+    def test_retry_repeats_sqlalchemy_sessions_but_not_after_a_hook(self):
+        engines = {name: engine(name) for name in NAMES}
+        assent.sqlalchemy.enlist(self.db, engines)
+        options = {"block": sessionmaker(twophase=True).begin, "run": lambda session, name, text: session.execute(
+            sqlalchemy.text(text), bind_arguments={"bind": engines[name]})}
+        self.commits(5, CONFLICTS[0], CONFLICTS[4], *LOSSES, **options)
+        self.runs_once(assent.Unknown, lambda session: sqlalchemy.event.listen(session, "after_commit", lambda _: fail(
+            failure(assent.Unknown, "CONNECTION", id="other"))), **options)
+        for each in engines.values():
+            each.dispose()
+
+    def test_retry_repeats_an_async_block(self):
+        async def main():
+            ledger, prefix, states = await open_asyncpg("ledger"), fresh(), ["40001"]
+
+            async def work(_):
+                await ledger.execute(insert(f"{prefix}{len(states)}"))
+                return await ledger.execute(RAISE % states.pop() if states else "SELECT")
+
+            async with assent.AsyncClient(GATEWAY, timeout=DEADLINE) as own:
+                self.assertEqual(await own.retry(lambda: own.atomic(ledger=ledger), work), "SELECT 1")
+            await ledger.close()
+            self.assertEqual(rows(prefix), ["0"])
+        asyncio.run(main())
+
+    def test_retry_repeats_temporary_refusals_and_follows_retry_after(self):
+        with mock.patch("assent.client.time") as clock:
+            self.commits(3, lambda _: fail(failure(assent.Aborted, "MAP_CHANGED")),
+                         lambda _: fail(failure(assent.Refused, "OVERLOADED", retry_after=2)))
+        self.assertGreaterEqual(clock.sleep.call_args.args[0], 2)
+
+    def test_retry_does_not_repeat_other_errors(self):
+        def own_error(_):
+            raise ValueError from psycopg.errors.DeadlockDetected()
+
+        self.runs_once(ValueError, own_error)
+        self.runs_once(psycopg.IntegrityError, ("ledger", RAISE % "23505"))
+        self.runs_once(assent.Aborted, lambda t: t.check("dc1/absent", exists=True))
+        self.runs_once(assent.Mixed, lambda _: fail(failure(assent.Mixed, "MIXED")))
+        self.runs_once(assent.Aborted, lambda t: setattr(t._watch, "deadline", time.monotonic()), time_limit=DEADLINE)
+
+    def test_retry_does_not_repeat_a_one_phase_commit_with_an_unknown_result(self):
+        self.db._one_phase = True
+        with mock.patch("assent.psycopg_branches.PsycopgBranch.end", side_effect=psycopg.OperationalError):
+            self.runs_once(assent.Unknown, block=lambda: self.db.atomic(ledger=self.c["ledger"]))
+
+    def test_retry_does_not_repeat_a_block_inside_another(self):
+        with closing(connect("ledger")) as outer, self.db.atomic(ledger=outer):
+            self.runs_once(psycopg.errors.SerializationFailure, CONFLICTS[0])
+
+    def test_retry_ends_with_the_timeout_or_the_budget(self):
+        self.db._budget.spent_until = time.monotonic() + 10 * DEADLINE
+        self.runs_once(psycopg.errors.SerializationFailure, CONFLICTS[0])
+        self.db._budget.spent_until = 0
+        self.runs_once(assent.Refused, lambda _: fail(failure(assent.Refused, "OVERLOADED", retry_after=DEADLINE)))
+
+    def losing(self, *methods, arrives=False):
+        """The next request with each method has no answer."""
+        call, methods = Transport.call_id, list(methods)
+
+        def call_id(transport, method, id, *rest, **named):
+            if method not in methods:
+                return call(transport, method, id, *rest, **named)
+            methods.remove(method)
+            if arrives:
+                call(transport, method, id, *rest, **named)
+            raise failure(assent.Unknown, "CONNECTION", id=id)
+
+        return mock.patch.object(Transport, "call_id", call_id)
+
+    def test_retry_cancels_an_id_whose_outcome_is_unknown(self):
+        with self.losing("PUT", arrives=True):
+            self.assertEqual(self.retry(), 1)
+        eventually(lambda: rows(self.prefix) == ["1", "1"])
+        with self.losing("PUT"):
+            self.commits(2, block=lambda: self.db.atomic(self.c, within=DEADLINE if self.runs else 1))
+        with self.losing("PUT", "DELETE", arrives=True):
+            self.runs_once(assent.Unknown)
+
+    def test_retry_numbers_an_id_after_each_stored_abort_and_commits_it_once(self):
+        def change(t):
+            t.get(key := fresh("dc1/"))
+            self.db.txn().put(key, "").commit()
+
+        for is_argument in True, False:
+            id = fresh()
+            options = {"id": id} if is_argument else {"run": lambda t, name, statement, id=id: (
+                setattr(t, "id", id), execute(self.c[name], statement))}
+            self.commits(4, CONFLICTS[0], change, change, **options)
+            self.assertIsNotNone(self.db.outcome(f"{id}.3"))
+            with self.assertRaisesRegex(assent.Refused, rf"ID_REUSED.*{id}\.3"):
+                self.retry(**options)
+            self.assertEqual(rows(self.prefix), [])
