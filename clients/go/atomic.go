@@ -48,6 +48,9 @@ type Block struct {
 	conns map[string]BranchConn
 	scope *scope
 
+	watchdog    *watchdog // It is nil until all branches have begun.
+	hasLostConn bool      // A rollback has failed.
+
 	entries   entries
 	idKnown   atomic.Bool // The application has seen or chosen the id, and so may look up the outcome.
 	branches  map[string]*Branch
@@ -80,6 +83,15 @@ type atomicOptions struct {
 	id     *string
 	within time.Duration
 	noWait bool
+	number *int // In Retry, it counts the ids that are known to have aborted.
+}
+
+func optionsOf(options []AtomicOption) atomicOptions {
+	o := atomicOptions{within: 10 * time.Second}
+	for _, option := range options {
+		option(&o)
+	}
+	return o
 }
 
 // AtomicOption is an option of [Client.Atomic].
@@ -114,23 +126,30 @@ func NoWait() AtomicOption { return func(o *atomicOptions) { o.noWait = true } }
 // prepare. After that, only Assent completes the branches. Atomic then waits two more seconds for the outcome, and
 // otherwise returns [ErrUnknown] while its request continues.
 //
+// Once the context has ended, Atomic also interrupts a statement that lacks the context, and frees the rows of a block
+// that does not return. The victim of a deadlock between databases gets [ErrAborted] with the reason DEADLOCK, in which
+// [errors.As] finds the driver's usual deadlock error.
+//
 // The block must not commit or roll back its transactions, and must wait for any goroutines that use them.
 func (c *Client) Atomic(ctx context.Context, databases Databases, block func(context.Context, *Block) error,
-	options ...AtomicOption) (commit *Commit, err error) {
-	o := atomicOptions{within: 10 * time.Second}
-	for _, option := range options {
-		option(&o)
-	}
+	options ...AtomicOption) (*Commit, error) {
+	return c.newBlock().run(ctx, databases, block, optionsOf(options))
+}
+
+func (c *Client) newBlock() *Block {
+	return &Block{Ops: Ops{client: c}, id: c.newID(), conns: map[string]BranchConn{}, branches: map[string]*Branch{}}
+}
+
+func (b *Block) run(ctx context.Context, databases Databases, block func(context.Context, *Block) error,
+	o atomicOptions) (commit *Commit, err error) {
+	c, began := b.client, time.Now()
 	// A fixed order keeps concurrent blocks from waiting for each other's pools.
 	names := slices.Sorted(maps.Keys(databases))
 	if err := checkBlock(ctx, databases, names, o); err != nil {
 		return nil, err
 	}
-	b := &Block{Ops: Ops{client: c}, id: c.newID(), conns: map[string]BranchConn{}, branches: map[string]*Branch{}}
 	if o.id != nil {
-		b.id = *o.id
-		b.idKnown.Store(true)
-		if err := c.checkUnused(ctx, b.id, o.within); err != nil {
+		if err := b.takeID(ctx, o); err != nil {
 			return nil, err
 		}
 	}
@@ -162,13 +181,18 @@ func (c *Client) Atomic(ctx context.Context, databases Databases, block func(con
 	if err := b.begin(ctx, databases, names, o); err != nil {
 		return nil, err
 	}
+	b.watch(names, began)
 	b.entries.observe(b.conns)
 	b.scope = c.newScope(databases, false, func(name string) *route {
 		own := b.conns[name].(*sqlConn)
 		return &route{tx: own.tx, server: own.server, branch: own, xa: own.xa, isolation: o.Isolation}
 	})
-	if err := b.scope.serve(ctx, func(ctx context.Context) error { return block(ctx, b) }); err != nil {
+	if err := b.watchdog.follow(ctx, func() error {
+		return b.scope.serve(ctx, func(ctx context.Context) error { return block(ctx, b) })
+	}); err != nil {
 		return nil, err
+	} else if b.watchdog.isDoomed() {
+		return nil, b.cancelled(ctx)
 	}
 	b.sealed = true
 	if !b.idKnown.Load() && databases.canDefer() {
@@ -217,6 +241,7 @@ func (b *Block) commitPrepared(ctx, patient context.Context, names []string, o a
 	own, listed := len(all.ops), b.entries.sorted(names)
 	for _, name := range listed {
 		all.Branch(b.branches[name].Name)
+		b.watchdog.change(func() { b.watchdog.conns[name].Branch = b.branches[name].Name })
 	}
 	r, err := all.request(b.id, o.noWait)
 	if err != nil {
@@ -232,6 +257,8 @@ func (b *Block) commitPrepared(ctx, patient context.Context, names []string, o a
 	// A failed prepare must leave an id of the application unused.
 	if err := p.start(ctx, patient, names, o.id == nil); err != nil {
 		return nil, err
+	} else if !b.watchdog.seal() {
+		return nil, b.cancelled(ctx)
 	}
 	r.within, r.first = o.within, time.Now()
 	commit, err := b.decide(ctx, patient, r, p, names)
@@ -292,6 +319,7 @@ func (b *Block) decide(ctx, patient context.Context, r *request, p *prepares, na
 	case rejected = <-p.rejected:
 	}
 	p.wait()
+	b.watchdog.stop()
 	switch rejected = cmp.Or(rejected, p.rejection()); {
 	case rejected != nil:
 		b.reclaim(names...)
@@ -322,10 +350,16 @@ func (b *Block) decide(ctx, patient context.Context, r *request, p *prepares, na
 
 // finish releases the connections, and returns the error for the caller.
 func (b *Block) finish(ctx context.Context, err error) error {
-	err = b.rollBack(ctx, err)
+	hasExpired := ctx.Err() != nil || errors.Is(err, context.DeadlineExceeded)
+	isAbandoned := hasExpired && b.watchdog != nil && !b.watchdog.isSealed
+	err = b.explainInterrupt(ctx, b.rollBack(ctx, err))
 	for name, conn := range b.conns {
-		if own, ok := conn.(*sqlConn); ok && own.keepsWrites && err != nil && !b.unknown && !errors.Is(err, ErrMixed) {
+		own, ok := conn.(*sqlConn)
+		if ok && own.keepsWrites && err != nil && !b.unknown && !errors.Is(err, ErrMixed) {
 			err = b.mixed("NOT_TRANSACTIONAL", name, errKeptWrites, err)
+		}
+		if ok && isAbandoned && own.xa && !own.clean && own.server == nil && own.session.number != 0 {
+			own.EndSession() // The driver has only closed its socket. See onBranch.
 		}
 		conn.Release()
 	}
@@ -362,16 +396,6 @@ func checkBlock(ctx context.Context, databases Databases, names []string, o atom
 	return nil
 }
 
-// checkUnused avoids preparing branches that could never commit.
-func (c *Client) checkUnused(ctx context.Context, id string, within time.Duration) error {
-	commit, err := c.outcome(ctx, id, within)
-	if commit != nil {
-		return &Error{Kind: ErrRefused, Reason: "ID_REUSED", ID: id, TxID: commit.TxID,
-			Message: "a transaction has committed under this id, so the block was not run"}
-	}
-	return err
-}
-
 func (b *Block) failure(kind error, reason, message string, cause error) *Error {
 	return &Error{Kind: kind, Reason: reason, Message: message, ID: b.id, SQLState: postgresql.State(cause),
 		Cause: cause}
@@ -390,13 +414,10 @@ func (b *Block) prepareFailed(name string, err error) *Error {
 	return b.failure(ErrAborted, "PREPARE_FAILED", "cannot prepare the transaction in "+name, err)
 }
 
-func (b *Block) cancelled(ctx context.Context) *Error {
-	return b.failure(ErrAborted, "CANCELLED", "the context ended before the commit", ctx.Err())
-}
-
 // rollBack ends the undecided branches, and returns the caller's error. A failed rollback is not reported: the
 // server rolls back when the connection is discarded, and Assent rolls back a prepared branch after its timeout.
 func (b *Block) rollBack(ctx context.Context, cause error) error {
+	b.watchdog.stop()
 	result := cause
 	for _, name := range b.undecided {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), b.client.timeout/3)
@@ -404,6 +425,8 @@ func (b *Block) rollBack(ctx context.Context, cause error) error {
 			result = b.mixed("TRANSACTION_ENDED", name, err, cause)
 		} else if unused, ok := b.unused[name]; ok && err == nil {
 			b.client.spares.keep(unused)
+		} else if err != nil {
+			b.hasLostConn = true
 		}
 		cancel()
 	}

@@ -14,6 +14,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 	"unicode"
 )
@@ -53,6 +54,9 @@ type Client struct {
 	entrance entrance
 	start    slowStart
 	spares   spares
+	budget   retryBudget
+
+	quietUntil atomic.Pointer[time.Time] // Until then, blocks send no reports.
 
 	sites     sync.Map // a *site for each database
 	dialects  sync.Map // a dialect for each database

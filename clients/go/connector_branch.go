@@ -4,14 +4,6 @@ import (
 	"context"
 	"database/sql"
 	"database/sql/driver"
-	"fmt"
-	"time"
-)
-
-const (
-	// serverIdentity tells apart the servers behind one address, whose sessions have the same numbers.
-	serverIdentity = "HEX(CONCAT_WS(' ', @@hostname, @@port, @@server_id))"
-	killTimeout    = 10 * time.Second
 )
 
 // reserveForBranch takes the server connection on which a block will run its own transaction.
@@ -21,20 +13,6 @@ func (c *routedConn) reserveForBranch(ctx context.Context) (*serverConn, error) 
 	}
 	c.isBranch = true
 	return c.lease.server, nil
-}
-
-// noteSession finds out how to end the session of an XA branch. It asks once for each server connection.
-func (c *sqlConn) noteSession(ctx context.Context) error {
-	if c.server == nil || c.server.kill != "" {
-		return nil
-	}
-	var id uint64
-	var server string
-	if err := c.tx.QueryRowContext(ctx, "SELECT CONNECTION_ID(), "+serverIdentity).Scan(&id, &server); err != nil {
-		return err
-	}
-	c.server.kill = fmt.Sprintf("KILL CONNECTION IF(%s = '%s', %d, 0)", serverIdentity, server, id)
-	return nil
 }
 
 // carrier is the context key of a *any, which takes a panic past the block's sql.Tx. A panic in one of its queries, as
@@ -68,17 +46,12 @@ func onBranch[T any](ctx context.Context, c *routedConn, args []driver.NamedValu
 	}
 	result, err = onServer(ctx, c, args, work)
 	if server := c.lease.server; err != nil && ctx.Err() != nil && server != nil && server.kill != "" && server.isBroken() {
-		go c.connector.execApart(server.kill)
+		go func(statement string) {
+			ctx, cancel := context.WithTimeout(context.Background(), killTimeout)
+			defer cancel()
+			_ = execApart(ctx, c.connector.source, statement)
+		}(server.kill)
 		server.kill = ""
 	}
 	return result, err
-}
-
-// execApart opens a connection for the statement, because the pool may have no free one.
-func (c *connector) execApart(statement string) {
-	ctx, cancel := context.WithTimeout(context.Background(), killTimeout)
-	defer cancel()
-	db := sql.OpenDB(serverConnector{c.source})
-	defer db.Close()
-	_, _ = db.ExecContext(ctx, statement)
 }

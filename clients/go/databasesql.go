@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"assent.example/assent/internal/postgresql"
 	"assent.example/assent/internal/rules"
@@ -61,6 +62,13 @@ type sqlConn struct {
 	options     sql.TxOptions
 	observer    func(isVisible bool) // It is nil before the block, and if the block has one database.
 
+	pool         *sql.DB
+	physical     any // the driver's connection, or nil
+	session      sessionID
+	needsSession bool        // The session is worth a question, because the block has several databases or a deadline.
+	started      time.Time   // By then, the transaction had begun.
+	isEnded      atomic.Bool // Another goroutine has asked the server to end the session.
+
 	isDeferred bool        // The branch may commit in one phase.
 	wrote      atomic.Bool // It was seen to write.
 
@@ -106,7 +114,7 @@ func (c *sqlConn) noteEntry(isVisible bool) {
 }
 
 func (c *sqlConn) reserve(ctx context.Context, pool *sql.DB) (err error) {
-	ctx = Outside(ctx)
+	ctx, c.pool = Outside(ctx), pool
 	if c.conn, err = pool.Conn(ctx); err != nil {
 		return err
 	}
@@ -114,7 +122,12 @@ func (c *sqlConn) reserve(ctx context.Context, pool *sql.DB) (err error) {
 		if routed, ok := current.(*routedConn); ok && routed.session == nil {
 			c.server, err = routed.reserveForBranch(ctx)
 		}
-		c.installShim(current)
+		actual := current
+		if c.server != nil {
+			actual = c.server.Unwrap()
+		}
+		c.identify(actual)
+		c.installShim(current, actual)
 		return err
 	})
 	if err != nil {
@@ -129,20 +142,30 @@ func (c *sqlConn) Start(ctx context.Context) (err error) {
 	stop := context.AfterFunc(ctx, interrupt)
 	if c.xa {
 		err = c.beginXA(txCtx)
-	} else if c.tx, err = c.conn.BeginTx(txCtx, &c.options); err == nil {
-		begin := ""
-		if c.shim != nil {
-			begin = c.shim.prelude + postgresql.Begin(c.options) + "; "
-		}
-		err = c.bracket.Open(c.counting(txCtx), begin, c.options.Isolation)
+	} else {
+		err = c.beginPostgreSQL(txCtx)
 	}
-	if !stop() {
+	if c.started = time.Now(); !stop() {
 		err = ctx.Err()
 	}
 	if err != nil {
 		c.Release()
 	}
 	return err
+}
+
+func (c *sqlConn) beginPostgreSQL(ctx context.Context) (err error) {
+	if err = c.noteSession(ctx, c.conn.QueryRowContext); err != nil {
+		return err
+	}
+	if c.tx, err = c.conn.BeginTx(ctx, &c.options); err != nil {
+		return err
+	}
+	begin := ""
+	if c.shim != nil {
+		begin = c.shim.prelude + postgresql.Begin(c.options) + "; "
+	}
+	return c.bracket.Open(c.counting(ctx), begin, c.options.Isolation)
 }
 
 // beginXA starts the branch inside a sql.Tx, so that the block can use code that requires that type.
@@ -156,7 +179,7 @@ func (c *sqlConn) beginXA(ctx context.Context) (err error) {
 	if c.tx, err = c.conn.BeginTx(ctx, nil); err != nil {
 		return err
 	}
-	if err = c.noteSession(ctx); err != nil {
+	if err = c.noteSession(ctx, c.tx.QueryRowContext); err != nil {
 		return err
 	}
 	s, hasAsked, err := c.surveyEarly(ctx)
@@ -357,7 +380,7 @@ func (c *sqlConn) Release() {
 		if c.shim != nil {
 			c.shim.remove()
 		}
-		if !c.clean {
+		if !c.clean || c.isEnded.Load() {
 			return driver.ErrBadConn // Close alone would return the connection to the pool with its branch still open.
 		}
 		return nil

@@ -42,11 +42,7 @@ type shim struct {
 }
 
 // installShim must be called in the function of Conn.Raw, which holds the lock that guards the field.
-func (c *sqlConn) installShim(current any) {
-	actual := current
-	if c.server != nil {
-		actual = c.server.Unwrap()
-	}
+func (c *sqlConn) installShim(current, actual any) {
 	prelude, isKnown := shimBegins[reflect.Indirect(reflect.ValueOf(actual)).Type().PkgPath()]
 	modern, isModern := current.(contextConn)
 	if slot := driverSlot(c.conn); isKnown && isModern && slot != nil && *slot == current {

@@ -97,14 +97,19 @@ func (c *Client) takeName(ctx context.Context, key nameKey) (spare, error) {
 	return name, err
 }
 
+var (
+	errForeignName = errors.New("no gateway of this cluster had answered when the block began; run it again")
+	errClockJump   = errors.New("a clock has jumped since the last answer of a gateway; run the block again")
+)
+
 // substitute puts the derived name into the statements of a branch that the gateway has just named.
 func (n branchName) substitute(fresh *Branch) error {
 	given := parseName(fresh.Name)
 	if n.cluster() != given.cluster() {
-		return errors.New("no gateway of this cluster had answered when the block began; run it again")
+		return errForeignName
 	}
 	if skew := n.nowMs() - given.nowMs(); max(skew, -skew) > maxSkewMs {
-		return errors.New("a clock has jumped since the last answer of a gateway; run the block again")
+		return errClockJump
 	}
 	for i, statement := range fresh.Prepare {
 		fresh.Prepare[i] = strings.ReplaceAll(statement, fresh.Name, n.String())

@@ -88,7 +88,7 @@ func (b *Block) xaLast(names []string) []string {
 func (b *Block) commitAlone(ctx, patient context.Context, name string) (*Commit, error) {
 	b.id = "" // Assent would report that this id has not committed.
 	rejected, err := true, b.deferred(name).End(patient)
-	if ctx.Err() != nil {
+	if ctx.Err() != nil || !b.watchdog.seal() {
 		return nil, b.cancelled(ctx)
 	}
 	if err == nil {

@@ -49,6 +49,7 @@ func (p *prepares) start(ctx, patient context.Context, names []string, mayOverla
 		if own, ok := b.conns[name].(reservedConn); !ok || !site.isDistant() || ctx.Err() != nil {
 			nearby = append(nearby, each)
 		} else if each.overlaps = mayOverlap && own.Overlap(patient); each.overlaps {
+			b.watchdog.conns[name].isPreparing.Store(true)
 			spawn(&p.overlapped, func() { p.run(patient, each) })
 		} else {
 			spawn(&awaited, func() { p.run(patient, each) })
@@ -74,7 +75,10 @@ func (p *prepares) start(ctx, patient context.Context, names []string, mayOverla
 
 func (p *prepares) run(ctx context.Context, each *prepare) {
 	conn, site := p.block.conns[each.database], p.block.client.site(each.database)
-	if each.took, each.err = site.measure(func() error { return conn.Prepare(ctx) }); each.err == nil {
+	each.took, each.err = site.measure(func() error { return conn.Prepare(ctx) })
+	watched := p.block.watchdog.conns[each.database]
+	watched.isPrepared.Store(each.err == nil)
+	if watched.isPreparing.Store(false); each.err == nil {
 		return
 	}
 	if rules.RejectedPrepare.MatchString(postgresql.State(each.err)) {

@@ -8,6 +8,7 @@ import (
 
 // site is a client's knowledge of one database.
 type site struct {
+	sessions  sessionCache
 	survey    atomic.Pointer[survey]
 	overlapMs atomic.Pointer[uint32] // It comes from the gateway's last name. A gateway of 0.4.0 sends none.
 

@@ -142,6 +142,7 @@ type request struct {
 	brief        bool          // Each gateway gets one short attempt.
 	sent         bool          // A copy has been given to a connection.
 	inDoubt      bool          // A copy may have had an effect, or may still have one.
+	status       int           // the status of the last response
 	first        time.Time     // The time of the first attempt.
 	waited       time.Duration // This much of the client's timeout has passed before the call.
 	// A block's branch timeout. For that long, the request is urgent: it leaves a silent gateway early, and makes only
@@ -182,7 +183,7 @@ func (c *Client) send(ctx context.Context, g *gateway, r *request, limit time.Du
 	}
 	response, err := g.client.Do(req)
 	if err == nil {
-		r.sent = true
+		r.sent, r.status = true, response.StatusCode
 		return response, nil
 	}
 	if isTLSFailure(err) {

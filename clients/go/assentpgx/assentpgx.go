@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -158,11 +159,24 @@ type branchConn struct {
 	returning pgx.Rows      // the result of the last query that may have written
 	wrote     bool          // The server has reported changed rows.
 	alone     bool          // The bracket shares its round trips with BEGIN and COMMIT.
+	isEnded   atomic.Bool
 	bracket   postgresql.Bracket
 	noteEntry func(isVisible bool)
 }
 
 func (c *branchConn) Observe(note func(isVisible bool)) { c.noteEntry = note }
+
+func (c *branchConn) Session() uint64 { return uint64(c.conn.PgConn().PID()) }
+
+func (c *branchConn) CancelStatement(ctx context.Context) error {
+	return c.conn.PgConn().CancelRequest(ctx)
+}
+
+// EndSession closes only the socket, because another goroutine may be using the connection.
+func (c *branchConn) EndSession() {
+	c.isEnded.Store(true)
+	_ = c.conn.PgConn().Conn().Close()
+}
 
 func (d database) Begin(ctx context.Context, branch assent.Branch, level sql.IsolationLevel) (assent.BranchConn, error) {
 	conn, err := d.Reserve(ctx, &branch, sql.TxOptions{Isolation: level}, false)
@@ -335,7 +349,7 @@ func (c *branchConn) Rollback(ctx context.Context) error {
 }
 
 func (c *branchConn) Release() {
-	if c.awaitEnd(); !c.idle() {
+	if c.awaitEnd(); !c.idle() || c.isEnded.Load() {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
 		_ = c.conn.Close(ctx)

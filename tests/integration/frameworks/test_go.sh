@@ -7,6 +7,7 @@
 . "$(dirname "$0")/../databases.sh"
 . "$(dirname "$0")/../gateway.sh"
 . "$(dirname "$0")/conformance/conformance.sh"
+. "$(dirname "$0")/lock_waits.sh"
 . "$(dirname "$0")/mixed.sh"
 
 MODULE=assent.example/assent
@@ -83,6 +84,7 @@ ok 'the modules install as the guide says, and the code in the guide and the REA
 
 with_mysql
 servers_make
+show_lock_waits
 for db in "${databases[@]}"; do $db 'CREATE TABLE item (id varchar(80) PRIMARY KEY)'; done
 [ -z "${MYSQL_BIN-}" ] || depot_root 'GRANT SESSION_VARIABLES_ADMIN ON *.* TO app@localhost'
 databases_cluster c --datacenters 1

@@ -1,0 +1,165 @@
+package assent
+
+import (
+	"context"
+	"database/sql/driver"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net"
+	"regexp"
+	"slices"
+	"sync"
+	"time"
+
+	"assent.example/assent/internal/postgresql"
+)
+
+// The budget allows 250 retries a second and four for each commit, and can save up 1,000.
+const (
+	budgetRetry = 4 * time.Millisecond
+	budgetSaved = 1000 * budgetRetry
+	budgetWait  = time.Second
+)
+
+var (
+	temporaryReasons = []string{"DEADLOCK", "CONFLICT", "TIMED_OUT", "RESTARTED", "RECOVERED", "UNREACHABLE", "OVERLOADED",
+		"STALE_TXID", "STOPPING", "CHANGED", "MAP_CHANGED", "NO_LEASE", "NOT_SENT", "READ_TIMED_OUT", "TOO_STALE", "NO_POINT"}
+	// These are a serialization failure, a deadlock, a lock timeout, and the ways to lose or miss a connection.
+	temporaryState   = regexp.MustCompile(`^(40001|40P01|55P03|08|57P0[123])`)
+	temporaryNumbers = []int{1020, 1053, 1205, errDeadlock, 1613, 1614, 1927, 3572, 4031}
+)
+
+// Retry is like [Client.Atomic], but runs the block again after a deadlock, a serialization failure, a lock timeout, a
+// lost connection, or a temporary refusal or abort. It gives up when the context ends, when the client's timeout has
+// passed since the first failure, or when the client's retry budget is exhausted.
+//
+// If the outcome is unknown, Retry cancels the id. If the block turns out to have committed, Retry runs its hooks and
+// returns the commit, which has no results. With [WithID], the ids ID.2, ID.3 and so on follow an id that has aborted,
+// so at most one attempt of all calls with that id commits.
+func (c *Client) Retry(ctx context.Context, databases Databases, block func(context.Context, *Block) error,
+	options ...AtomicOption) (*Commit, error) {
+	o, end, pause := optionsOf(options), time.Time{}, 10*time.Millisecond
+	o.number = new(int)
+	for ; ; pause = min(2*pause, time.Second) {
+		b := c.newBlock()
+		commit, err := b.run(ctx, databases, block, o)
+		isTemporary := err != nil && b.isTemporary(err)
+		if b.unknown && ctx.Err() == nil {
+			commit, err = b.resolve(ctx, err)
+			isTemporary = errors.Is(err, ErrAborted)
+		}
+		if err == nil {
+			c.budget.earn()
+			return commit, nil
+		} else if end.IsZero() {
+			end = time.Now().Add(c.timeout)
+		}
+		wait := rand.N(pause)
+		if failure := (*Error)(nil); errors.As(err, &failure) {
+			wait += failure.RetryAfter
+		}
+		if !isTemporary || ctx.Err() != nil || time.Until(end) <= wait {
+			return nil, err
+		}
+		owed, isAffordable := c.budget.spend()
+		if !isAffordable {
+			return nil, err
+		}
+		select {
+		case <-time.After(max(wait, owed)):
+		case <-ctx.Done():
+			return nil, b.cancelled(ctx)
+		}
+	}
+}
+
+// resolve makes an unknown outcome final.
+func (b *Block) resolve(ctx context.Context, unknown error) (*Commit, error) {
+	switch commit, err := b.client.Cancel(ctx, b.id); {
+	case commit != nil:
+		b.scope.runHooks(ctx)
+		return commit, nil
+	case err == nil:
+		return nil, b.failure(ErrAborted, "CANCELLED", "the commit had no answer, so its id was cancelled", nil)
+	case errors.Is(err, ErrMixed) || errors.Is(err, ErrUnknown):
+		return nil, err
+	}
+	return nil, unknown
+}
+
+// takeID avoids preparing branches that could never commit. In Retry, it skips the ids that have aborted.
+func (b *Block) takeID(ctx context.Context, o atomicOptions) error {
+	b.idKnown.Store(true)
+	for ; ; *o.number++ {
+		if b.id = *o.id; o.number != nil && *o.number > 0 {
+			b.id = fmt.Sprintf("%s.%d", *o.id, *o.number+1)
+		}
+		commit, err := b.client.outcome(ctx, b.id, o.within)
+		if commit != nil {
+			return &Error{Kind: ErrRefused, Reason: "ID_REUSED", ID: b.id, TxID: commit.TxID,
+				Message: "a transaction has committed under this id, so the block was not run"}
+		} else if o.number == nil || !errors.Is(err, ErrAborted) {
+			return err
+		}
+	}
+}
+
+func (b *Block) isTemporary(err error) bool {
+	if errors.Is(err, ErrUnknown) || errors.Is(err, ErrMixed) {
+		return false
+	}
+	failure := &Error{}
+	errors.As(err, &failure)
+	if failure.Reason == "SQL_FAILED" && failure.SQLState == "" && failure.ID == b.id {
+		// Without statements, a participant has not found a branch in time.
+		return !slices.ContainsFunc(b.ops, func(each op) bool { return each["op"] == "sql" })
+	}
+	// A network error may be the application's own, unless the block has lost or missed a connection.
+	mayBeLost := b.hasLostConn || failure.Reason == "BEGIN_FAILED" || failure.Reason == "PREPARE_FAILED"
+	return failure.Kind == ErrUnavailable || failure.RetryAfter > 0 || slices.Contains(temporaryReasons, failure.Reason) ||
+		temporaryState.MatchString(failure.SQLState) || temporaryState.MatchString(postgresql.State(err)) ||
+		errors.Is(err, errForeignName) || errors.Is(err, errClockJump) ||
+		inChain(err, func(each error) bool {
+			return slices.Contains(temporaryNumbers, errorNumber(each)) || mayBeLost && isConnectionError(each)
+		})
+}
+
+// isConnectionError knows the error of go-sql-driver/mysql by its text, because it has no type.
+func isConnectionError(err error) bool {
+	_, isNetwork := err.(*net.OpError)
+	return isNetwork || err == driver.ErrBadConn || err == io.EOF || err == io.ErrUnexpectedEOF ||
+		err.Error() == "invalid connection"
+}
+
+func inChain(err error, matches func(error) bool) bool {
+	if joined, ok := err.(interface{ Unwrap() []error }); ok {
+		return slices.ContainsFunc(joined.Unwrap(), func(each error) bool { return inChain(each, matches) })
+	}
+	return err != nil && (matches(err) || inChain(errors.Unwrap(err), matches))
+}
+
+// retryBudget paces the retries of a client.
+type retryBudget struct {
+	mutex      sync.Mutex
+	spentUntil time.Time
+}
+
+// spend returns the wait before a retry.
+func (r *retryBudget) spend() (owed time.Duration, isAffordable bool) {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	spent := max(time.Until(r.spentUntil), 0)
+	if spent-budgetSaved > budgetWait {
+		return 0, false
+	}
+	r.spentUntil = time.Now().Add(spent + budgetRetry)
+	return spent - budgetSaved, true
+}
+
+func (r *retryBudget) earn() {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	r.spentUntil = r.spentUntil.Add(-4 * budgetRetry)
+}

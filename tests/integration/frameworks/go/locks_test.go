@@ -1,0 +1,248 @@
+package assenttest
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/go-sql-driver/mysql"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/lib/pq"
+
+	"assent.example/assent"
+)
+
+// atOnce runs a test for each driver and each MariaDB or MySQL server. Unlike t.Parallel, it lets all of them wait.
+func atOnce(t *testing.T, test func(t *testing.T, driver, other string)) {
+	var all sync.WaitGroup
+	for _, driver := range []string{"stdlib", "pq", "pgxpool", "connector"} {
+		for _, other := range names[1:] {
+			all.Go(func() { t.Run(driver+"_"+other, func(t *testing.T) { test(t, driver, other) }) })
+		}
+	}
+	all.Wait()
+}
+
+func openFor(t *testing.T, driver string, only ...string) *app {
+	a := open(driver, only...)
+	t.Cleanup(a.close)
+	return a
+}
+
+// newAccount returns the name of an empty account in both databases.
+func newAccount(t *testing.T, other string) string {
+	account := rand.Text()
+	for _, name := range []string{"ledger", other} {
+		must(observer.pools[name].Exec("INSERT INTO account VALUES ('" + account + "', 0)"))
+		t.Cleanup(func() { must(observer.pools[name].Exec("DELETE FROM account WHERE name = '" + account + "'")) })
+	}
+	return account
+}
+
+func credit(account string, amount int) string {
+	return fmt.Sprintf("UPDATE account SET balance = balance + %d WHERE name = '%s'", amount, account)
+}
+
+// lockedBalances waits for the locks on the account.
+func lockedBalances(other, account string) (balances [2]int) {
+	for i, name := range []string{"ledger", other} {
+		a := open("stdlib", name)
+		must(0, a.pools[name].QueryRow("SELECT balance FROM account WHERE name = '"+account+"' FOR UPDATE").Scan(&balances[i]))
+		a.close()
+	}
+	return balances
+}
+
+// collide runs two blocks that lock in opposite orders. The second one is younger, and adds 10 instead of 1.
+func collide(t *testing.T, driver, account string, order [2]string, swallows bool,
+	run func(context.Context, assent.Databases, blockFunc, ...assent.AtomicOption) (*assent.Commit, error)) (errs [2]error) {
+	var both sync.WaitGroup
+	hasLocked := [2]chan struct{}{make(chan struct{}), make(chan struct{})}
+	for i, amount := range []int{1, 10} {
+		a, signal := openFor(t, driver, order[:]...), sync.OnceFunc(func() { close(hasLocked[i]) })
+		both.Go(func() {
+			defer signal()
+			_, errs[i] = run(ctx, a.databases, func(ctx context.Context, b *assent.Block) error {
+				must(0, a.exec(ctx, b, order[i], credit(account, amount)))
+				signal()
+				<-hasLocked[1-i]
+				if err := a.exec(ctx, b, order[1-i], credit(account, amount)); !swallows {
+					return err
+				}
+				return nil
+			}, patient)
+		})
+		<-hasLocked[i]
+	}
+	both.Wait()
+	return errs
+}
+
+func TestA_deadlock_has_one_victim_with_the_usual_error_even_if_it_swallows_the_interrupt(t *testing.T) {
+	atOnce(t, func(t *testing.T, driver, other string) {
+		for swallows, order := range map[bool][2]string{false: {"ledger", other}, true: {other, "ledger"}} {
+			account := newAccount(t, other)
+			errs := collide(t, driver, account, order, swallows, client.Atomic)
+			equal(t, errs[0], nil)
+			equal(t, fails(t, errs[1], assent.ErrAborted, "DEADLOCK").SQLState, "40P01")
+			var ofPgx *pgconn.PgError
+			var ofPq *pq.Error
+			var ofMySQL *mysql.MySQLError
+			equal(t, errors.As(errs[1], &ofPgx) && errors.As(errs[1], &ofPq) && errors.As(errs[1], &ofMySQL), true)
+			equal(t, fmt.Sprintf("%s %s %d %s", ofPgx.Code, ofPq.Code, ofMySQL.Number, ofMySQL.SQLState), "40P01 40P01 1213 40001")
+			equal(t, lockedBalances(other, account), [2]int{1, 1})
+		}
+	})
+}
+
+func TestRetry_commits_both_blocks_of_a_deadlock(t *testing.T) {
+	account := newAccount(t, "shop")
+	equal(t, collide(t, "stdlib", account, [2]string{"ledger", "shop"}, false, client.Retry), [2]error{})
+	equal(t, lockedBalances("shop", account), [2]int{11, 11})
+}
+
+func TestA_deadlock_interrupts_a_prepare_that_overlaps_the_commit_request(t *testing.T) {
+	must(observer.pools["ledger"].Exec("CREATE TABLE late (name varchar(40) REFERENCES account DEFERRABLE INITIALLY DEFERRED)"))
+	defer observer.pools["ledger"].Exec("DROP TABLE late")
+	for _, driver := range []string{"stdlib", "pgxpool"} {
+		older, younger := openFor(t, driver, "ledger", "shop"), openFor(t, driver, "ledger", "shop")
+		account, hasLocked, failure := newAccount(t, "shop"), make(chan struct{}), make(chan error, 1)
+		must(client.Atomic(ctx, older.databases, func(inner context.Context, b *assent.Block) error {
+			must(0, older.exec(inner, b, "ledger", "SELECT 1 FROM account WHERE name = '"+account+"' FOR UPDATE"))
+			go func() {
+				failure <- errorOf(distant().Atomic(ctx, younger.databases, func(ctx context.Context, b *assent.Block) error {
+					defer close(hasLocked)
+					must(0, younger.exec(ctx, b, "shop", credit(account, 10)))
+					return younger.exec(ctx, b, "ledger", "INSERT INTO late VALUES ('"+account+"')")
+				}, patient))
+			}()
+			<-hasLocked
+			return older.exec(inner, b, "shop", credit(account, 1))
+		}, patient))
+		fails(t, <-failure, assent.ErrAborted, "DEADLOCK")
+		equal(t, lockedBalances("shop", account), [2]int{0, 1})
+	}
+}
+
+type blockReport struct {
+	Label, Token string
+	Sessions     []struct {
+		Database, Branch string
+		Session          int
+	}
+}
+
+// reporting returns a client that counts its reports, and stores the last one.
+func reporting(count *atomic.Int32, last *atomic.Pointer[blockReport], hasRoute bool) *assent.Client {
+	return intercepted(func(r *http.Request, next http.RoundTripper) (*http.Response, error) {
+		if r.URL.Path != "/v1/blocks" {
+			return next.RoundTrip(r)
+		}
+		report := new(blockReport)
+		must(0, json.NewDecoder(must(r.GetBody())).Decode(report))
+		last.Store(report)
+		if count.Add(1); hasRoute {
+			return next.RoundTrip(r)
+		}
+		recorder := httptest.NewRecorder()
+		http.NotFound(recorder, r)
+		return recorder.Result(), nil
+	})
+}
+
+func TestA_long_wait_without_a_cycle_is_reported_and_commits(t *testing.T) {
+	atOnce(t, func(t *testing.T, driver, other string) {
+		var count atomic.Int32
+		var last atomic.Pointer[blockReport]
+		a, account := openFor(t, driver, "ledger", other), newAccount(t, other)
+		holder, waited := openFor(t, driver, other), make(chan error, 1)
+		must(client.Atomic(ctx, holder.databases, func(inner context.Context, b *assent.Block) error {
+			must(0, holder.exec(inner, b, other, credit(account, 1)))
+			go func() {
+				waited <- errorOf(reporting(&count, &last, true).Atomic(ctx, a.databases, func(ctx context.Context, b *assent.Block) error {
+					b.Label("checkout")
+					return errors.Join(a.exec(ctx, b, "ledger", credit(account, 10)), a.exec(ctx, b, other, credit(account, 10)))
+				}, patient))
+			}()
+			eventually(t, "the waiting block reports", func() bool { return count.Load() >= 5 })
+			return nil
+		}, patient))
+		equal(t, <-waited, nil)
+		equal(t, lockedBalances(other, account), [2]int{10, 11})
+		report := last.Load()
+		equal(t, []any{report.Label, report.Token != "", len(report.Sessions)}, []any{"checkout", true, 2})
+		for _, each := range report.Sessions {
+			equal(t, each.Session > 0 && strings.HasPrefix(each.Branch, "assent-"), true)
+		}
+	})
+}
+
+func TestA_short_block_sends_no_report_and_a_404_ends_the_reports(t *testing.T) {
+	var count atomic.Int32
+	a, c := openFor(t, "stdlib"), reporting(&count, new(atomic.Pointer[blockReport]), false)
+	began := time.Now()
+	must(c.Atomic(ctx, a.databases, a.work(rand.Text(), nil), patient))
+	if time.Since(began) < time.Second {
+		equal(t, count.Load(), int32(0))
+	}
+	must(c.Atomic(ctx, a.databases, func(context.Context, *assent.Block) error {
+		time.Sleep(2300 * time.Millisecond)
+		return nil
+	}, patient))
+	equal(t, count.Load(), int32(1))
+}
+
+// expiring is a context whose deadline passes when the test says so.
+type expiring struct{ context.Context }
+
+func (expiring) Deadline() (time.Time, bool) { return time.Now().Add(deadline), true }
+func (expiring) Value(any) any               { return nil }
+
+func (e expiring) Err() error {
+	if e.Context.Err() != nil {
+		return context.DeadlineExceeded
+	}
+	return nil
+}
+
+func TestA_deadline_interrupts_a_waiting_statement_and_frees_the_rows_of_a_sleeping_block(t *testing.T) {
+	atOnce(t, func(t *testing.T, driver, other string) {
+		a, account, held := openFor(t, driver, "ledger", other), newAccount(t, other), newAccount(t, other)
+		overdue := func(then blockFunc) {
+			limited, expire := context.WithCancel(ctx)
+			defer expire()
+			_, err := client.Atomic(expiring{limited}, a.databases, func(ctx context.Context, b *assent.Block) error {
+				must(0, errors.Join(a.exec(ctx, b, "ledger", credit(account, 1)), a.exec(ctx, b, other, credit(account, 1))))
+				time.AfterFunc(100*time.Millisecond, expire)
+				return then(ctx, b)
+			}, patient)
+			equal(t, errors.Is(fails(t, err, assent.ErrAborted, "TIMED_OUT"), context.DeadlineExceeded), true)
+			equal(t, lockedBalances(other, account), [2]int{})
+		}
+		for name, pool := range openFor(t, "stdlib", "ledger", other).pools {
+			holder := must(pool.Begin())
+			defer holder.Rollback()
+			must(holder.Exec(credit(held, 1)))
+			began := time.Now()
+			overdue(func(ctx context.Context, b *assent.Block) error { return a.exec(ctx, b, name, credit(held, 1)) })
+			overdue(func(ctx context.Context, b *assent.Block) error {
+				return a.exec(context.WithoutCancel(ctx), b, name, credit(held, 1))
+			})
+			equal(t, time.Since(began) < 50*time.Second, true) // By then, InnoDB would have ended the wait itself.
+		}
+		overdue(func(context.Context, *assent.Block) error {
+			equal(t, lockedBalances(other, account), [2]int{})
+			return nil
+		})
+		a.works(t)
+	})
+}
