@@ -41,13 +41,34 @@ def book(connection: Any, transfer_id: str, amount: int) -> None:
 
 
 def transfer_atomically(connections: Connections, transfer_id: str) -> None:
-    with db.atomic(connections):
-        book(connections["ledger"], transfer_id, -10)
-        book(connections["shop"], transfer_id, 10)
+    sides = [("ledger", -10), ("shop", 10)]
+    if env.get("BANK_ORDER") == "random":
+        random.shuffle(sides)
+    is_first = True
+
+    def block() -> contextlib.AbstractContextManager[assent.Atomic]:
+        nonlocal is_first
+        if not is_first or not connections:  # A failed attempt may have lost a connection.
+            disconnect(connections)
+            connect(connections)
+        is_first = False
+        return db.atomic({name: connections[name] for name, _ in sides})
+
+    def move(_: assent.Atomic) -> None:
+        for name, amount in sides:
+            book(connections[name], transfer_id, amount)
+
+    if env.get("BANK_RETRY") == "1":
+        db.retry(block, move)
+    else:
+        with block() as t:
+            move(t)
 
 
 def transfer_separately(connections: Connections, transfer_id: str) -> None:
     """A failure between the two commits loses the money."""
+    if not connections:
+        connect(connections)
     for name, amount in ("ledger", -10), ("shop", 10):
         book(connections[name], transfer_id, amount)
         connections[name].commit()
@@ -66,8 +87,6 @@ def attempt(transfer: Transfer, connections: Connections) -> bool:
     transfer_id, began = str(uuid.uuid4()), time.monotonic()
     answer, reason = "committed", ""
     try:
-        if not connections:
-            connect(connections)
         transfer(connections, transfer_id)
     except Exception as error:
         answer, reason = answer_of(error), " ".join(str(error).split())

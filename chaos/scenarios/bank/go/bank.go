@@ -74,11 +74,19 @@ func book(ctx context.Context, tx *sql.Tx, statement, id string) error {
 
 func transferAtomically(ctx context.Context, id string) error {
 	databases := assent.Databases{"ledger": assent.DB(ledger), "shop": assent.DB(shop)}
-	_, err := client.Atomic(ctx, databases, func(ctx context.Context, b *assent.Block) error {
-		if err := book(ctx, b.Tx("ledger"), withdraw, id); err != nil {
+	statements, first, second := map[string]string{"ledger": withdraw, "shop": deposit}, "ledger", "shop"
+	if os.Getenv("BANK_ORDER") == "random" && mathrand.IntN(2) == 0 {
+		first, second = second, first
+	}
+	run := client.Atomic
+	if os.Getenv("BANK_RETRY") == "1" {
+		run = client.Retry
+	}
+	_, err := run(ctx, databases, func(ctx context.Context, b *assent.Block) error {
+		if err := book(ctx, b.Tx(first), statements[first], id); err != nil {
 			return err
 		}
-		return book(ctx, b.Tx("shop"), deposit, id)
+		return book(ctx, b.Tx(second), statements[second], id)
 	})
 	return err
 }
