@@ -7,6 +7,7 @@
 # shellcheck disable=SC1091,SC2119,SC2154 # The sourced files set variables.
 . "$(dirname "$0")/../lib.sh"
 . "$(dirname "$0")/../databases.sh"
+. "$(dirname "$0")/lock_waits.sh"
 . "$(dirname "$0")/../gateway.sh"
 . "$(dirname "$0")/conformance/conformance.sh"
 
@@ -110,6 +111,7 @@ builder=$!
 children+=("$builder")
 with_mysql
 servers_make
+show_lock_waits
 # Each halted transaction keeps a connection.
 server_kill ledger
 server_start ledger -c max_connections=250

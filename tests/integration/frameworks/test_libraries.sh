@@ -6,6 +6,7 @@
 # shellcheck disable=SC1091,SC2119,SC2154 # The sourced files set variables.
 . "$(dirname "$0")/../lib.sh"
 . "$(dirname "$0")/../databases.sh"
+. "$(dirname "$0")/lock_waits.sh"
 . "$(dirname "$0")/../gateway.sh"
 . "$(dirname "$0")/conformance/conformance.sh"
 . "$(dirname "$0")/libraries.sh"
@@ -24,6 +25,7 @@ IN_NODEJS='prisma|drizzle|kysely' IN_GO='gorm|sqlx|ent'
 ! uses "$IN_GO" || ok 'the libraries for Go are installed' install_go_libraries || finish
 
 servers_make
+show_lock_waits
 databases_cluster c --datacenters 1
 ok 'the cluster starts' start_all || finish
 gateway_start

@@ -5,6 +5,7 @@
 # shellcheck disable=SC1091,SC2119,SC2154 # The sourced files set variables.
 . "$(dirname "$0")/../lib.sh"
 . "$(dirname "$0")/../databases.sh"
+. "$(dirname "$0")/lock_waits.sh"
 . "$(dirname "$0")/../gateway.sh"
 . "$(dirname "$0")/conformance/conformance.sh"
 . "$(dirname "$0")/mixed.sh"
@@ -41,6 +42,7 @@ ok 'its types give the block the right connections' env -C "$app" node "$CACHE/n
 
 with_mysql || { report 1 'MySQL is available'; finish; }
 servers_make
+show_lock_waits
 for db in "${databases[@]}"; do $db 'CREATE TABLE item (id varchar(60) PRIMARY KEY)'; done
 databases_cluster c --datacenters 1
 ok 'the cluster starts' start_all || finish

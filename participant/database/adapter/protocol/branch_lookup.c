@@ -88,6 +88,10 @@ static void take_result(struct adapter *a, struct piece *piece)
 {
     struct transaction *t = piece->transaction;
     struct job *job = piece->job;
+    if (job->status == ASSENT_TIMED_OUT && job_lookup(job)->overdue) /* It was absent before. */
+        snprintf(job->detail, sizeof job->detail,
+                 "nothing is prepared as '%s', as far as the database has answered in time",
+                 piece->name.text);
     piece->prepared = job->prepared;
     piece->has_id_row = piece->claim != NULL && *job_lookup(job)->row.entry == '\0';
     if (job->proof.kind != PROOF_JOURNAL_ROW || !journal_may_lose(a, piece)) /* D6 */
