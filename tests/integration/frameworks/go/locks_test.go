@@ -111,8 +111,8 @@ func TestRetry_commits_both_blocks_of_a_deadlock(t *testing.T) {
 }
 
 func TestA_deadlock_interrupts_a_prepare_that_overlaps_the_commit_request(t *testing.T) {
-	must(observer.pools["ledger"].Exec("CREATE TABLE late (name varchar(40) REFERENCES account DEFERRABLE INITIALLY DEFERRED)"))
-	defer observer.pools["ledger"].Exec("DROP TABLE late")
+	must(observer.pools["ledger"].Exec("CREATE TABLE locking_late (name varchar(40) REFERENCES account DEFERRABLE INITIALLY DEFERRED)"))
+	defer observer.pools["ledger"].Exec("DROP TABLE locking_late")
 	for _, driver := range []string{"stdlib", "pgxpool"} {
 		older, younger := openFor(t, driver, "ledger", "shop"), openFor(t, driver, "ledger", "shop")
 		account, hasLocked, failure := newAccount(t, "shop"), make(chan struct{}), make(chan error, 1)
@@ -122,7 +122,7 @@ func TestA_deadlock_interrupts_a_prepare_that_overlaps_the_commit_request(t *tes
 				failure <- errorOf(distant().Atomic(ctx, younger.databases, func(ctx context.Context, b *assent.Block) error {
 					defer close(hasLocked)
 					must(0, younger.exec(ctx, b, "shop", credit(account, 10)))
-					return younger.exec(ctx, b, "ledger", "INSERT INTO late VALUES ('"+account+"')")
+					return younger.exec(ctx, b, "ledger", "INSERT INTO locking_late VALUES ('"+account+"')")
 				}, patient))
 			}()
 			<-hasLocked

@@ -41,11 +41,11 @@ def observe(name, statement):
 def setUpModule():
     for name in *DATABASES, "books":
         observe(name, "CREATE TABLE lockable (id varchar(80) PRIMARY KEY, n int)")
-    observe("ledger", "CREATE TABLE late (id varchar(80) REFERENCES lockable DEFERRABLE INITIALLY DEFERRED)")
+    observe("ledger", "CREATE TABLE locking_late (id text REFERENCES lockable DEFERRABLE INITIALLY DEFERRED)")
 
 
 def tearDownModule():
-    observe("ledger", "DROP TABLE late")
+    observe("ledger", "DROP TABLE locking_late")
     for name in *DATABASES, "books":
         observe(name, "DROP TABLE lockable")
 
@@ -200,7 +200,7 @@ class Locks(Case):
 
         def younger(run):
             run("shop", add(id, 10))
-            run("ledger", f"INSERT INTO late VALUES ('{id}')")
+            run("ledger", f"INSERT INTO locking_late VALUES ('{id}')")
             waits.set()
 
         with mock.patch.object(Distance, "is_far", True):
