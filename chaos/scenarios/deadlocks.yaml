@@ -12,7 +12,7 @@ databases:
 application:
   in: [dc1, dc2]
   setup: bash bank/bank setup
-  run: BANK_THREADS=4 BANK_ACCOUNTS=10 BANK_ORDER=random BANK_RETRY=1 bash bank/bank run
+  run: BANK_THREADS=4 BANK_ACCOUNTS=3 BANK_ORDER=random BANK_RETRY=1 bash bank/bank run
   check: bash bank/bank check
 
 limits: {failed: 0, unknown: 0, pause: 8s}

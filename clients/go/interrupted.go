@@ -58,11 +58,12 @@ func (b *Block) explainInterrupt(ctx context.Context, err error) error {
 	if errors.As(err, &own) {
 		cause = own.Cause // An error matches only one kind.
 	}
-	isOverdue := errors.Is(ctx.Err(), context.DeadlineExceeded) && own == nil &&
-		(errors.Is(err, context.DeadlineExceeded) || postgresql.State(err) == canceledState)
+	isOverdue := errors.Is(ctx.Err(), context.DeadlineExceeded) && own == nil && postgresql.State(err) == canceledState
 	switch {
 	case w.deadlock != "":
 		return b.failure(ErrAborted, "DEADLOCK", "the block was rolled back", &deadlockError{w.deadlock, cause})
+	case ctx.Err() != nil && errors.Is(err, ctx.Err()):
+		return err
 	case w.isInterrupted || isOverdue:
 		failure := b.cancelled(ctx)
 		if errors.Is(cause, failure.Cause) {
@@ -76,8 +77,5 @@ func (b *Block) explainInterrupt(ctx context.Context, err error) error {
 }
 
 func (b *Block) cancelled(ctx context.Context) *Error {
-	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		return b.failure(ErrAborted, "TIMED_OUT", "the context's deadline has passed, and nothing has committed", ctx.Err())
-	}
 	return b.failure(ErrAborted, "CANCELLED", "the context ended before the commit", ctx.Err())
 }

@@ -239,15 +239,16 @@ class Deadlocks(unittest.TestCase):
             self.assertRegex(report, rf"PROBLEM +locks: {database}: {described} holds a lock")
         self.assertRegex(" ".join(cli("top").split()), rf"app: checkout waits for .*{described}")
         rows = json.loads(call("GET", "/top.json"))["waiting"]
-        self.assertEqual([(each["label"], each["blocker"]["label"]) for each in rows], [("checkout", "nightly report")] * 4)
+        labels = [(each["label"], each["blocker"]["label"]) for each in rows]
+        self.assertEqual(labels, [("checkout", "nightly report")] * 4)
         eventually(lambda: 'assent_database_lock_waits{node="shop"} 2' in call("GET", "/metrics"))
         self.assertEqual([block.verdict for block in [holder, *waiters]], [None] * 5)
         self.assertNotRegex(report, "(ledger|shop|depot): deadlocks between")
 
     def test_a_malformed_report_is_refused(self):
         session = {"database": "ledger", "session": 1}
-        for body, message in [(b"", "must be a JSON object"), ([], "must be a JSON object"), ({"sessions": []}, "age_ms"),
-                              ({"age_ms": -1, "sessions": []}, "from 0 to"),
+        for body, message in [(b"", "must be a JSON object"), ([], "must be a JSON object"),
+                              ({"sessions": []}, "age_ms"), ({"age_ms": -1, "sessions": []}, "from 0 to"),
                               ({"age_ms": 1, "sessions": [session] * 33}, "at most 32"),
                               ({"age_ms": 1, "sessions": [7]}, "must be an object"),
                               ({"age_ms": 1, "sessions": [{"database": "dc1-c"}]}, "no database named"),
@@ -261,4 +262,5 @@ class Deadlocks(unittest.TestCase):
     def test_doctor_reports_the_session_numbers_of_a_pooler(self):
         # The advice stays for ten minutes, so it concerns the one database in which no other test looks for it.
         self.block(["archive"], 1).sessions["archive"].number = -123456789
-        eventually(lambda: "archive: deadlocks between databases are not detected, because a running block" in cli("doctor"))
+        advice = "archive: deadlocks between databases are not detected, because a running block"
+        eventually(lambda: advice in cli("doctor"))

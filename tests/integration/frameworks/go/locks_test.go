@@ -225,7 +225,7 @@ func TestA_deadline_interrupts_a_waiting_statement_and_frees_the_rows_of_a_sleep
 				time.AfterFunc(100*time.Millisecond, expire)
 				return then(ctx, b)
 			}, patient)
-			equal(t, errors.Is(fails(t, err, assent.ErrAborted, "TIMED_OUT"), context.DeadlineExceeded), true)
+			equal(t, errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, assent.ErrUnknown), true)
 			equal(t, lockedBalances(other, account), [2]int{})
 		}
 		for name, pool := range openFor(t, "stdlib", "ledger", other).pools {

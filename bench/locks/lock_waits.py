@@ -1,4 +1,4 @@
-"""The blocks of bench/locks/run. Usage: measure.py deadlocks|waits COUNT"""
+"""The blocks of bench/locks/run. Usage: lock_waits.py deadlocks|waits COUNT"""
 
 import contextlib
 import itertools
@@ -65,8 +65,8 @@ def deadlocks(count: int) -> None:
                       for order in (["ledger", "shop"], ["shop", "ledger"])]
             [survivor] = [wait for block in blocks if (wait := block.result()) is not None]
             waits.append(survivor)
-    print(f"{count} deadlocks with MariaDB 80 ms away: the survivor has its lock after {statistics.median(waits):.2f} s "
-          f"({min(waits):.2f} to {max(waits):.2f})")
+    print(f"{count} deadlocks with MariaDB 80 ms away: the survivor has its lock after "
+          f"{statistics.median(waits):.2f} s ({min(waits):.2f} to {max(waits):.2f})")
 
 
 def hold_rows(stop: threading.Event) -> None:
@@ -103,7 +103,7 @@ def waits(count: int) -> None:
     with ThreadPoolExecutor(THREADS + 1) as threads:
         holder = threads.submit(hold_rows, stop)
         try:
-            long_waits, cancelled = map(sum, zip(*threads.map(queue, [each] * THREADS)))
+            long_waits, cancelled = map(sum, zip(*threads.map(queue, [each] * THREADS), strict=True))
         finally:
             stop.set()
         holder.result()
