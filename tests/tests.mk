@@ -51,7 +51,8 @@ $(BUILD)/tests/unit/lib/test_relay: $(addprefix $(BUILD)/planted/,lib/wire/relay
 $(BUILD)/tests/unit/participant/test_pool_policy: $(BUILD)/planted/participant/database/policy.o
 $(BUILD)/tests/unit/participant/test_ownership: $(addprefix $(BUILD)/planted/participant/database/adapter/state/,ownership.o transaction.o)
 $(BUILD)/tests/unit/participant/test_ownership: private LDFLAGS += $(foreach f,participant_map point_lease_end_us,-Xlinker --wrap=$f -Xlinker --defsym=__wrap_$f=fake_$f)
-$(BUILD)/tests/unit/participant/test_wait_graph: $(addprefix $(BUILD)/planted/participant/database/adapter/,protocol/wait_graph.o queues/lock_queue.o)
+$(BUILD)/tests/unit/participant/test_wait_graph: $(addprefix $(BUILD)/planted/participant/database/adapter/,protocol/wait_graph.o queues/lock_queue.o) \
+  $(BUILD)/planted/lib/protocol/sql/deadlock.o
 TESTBED_OBJECTS := $(patsubst %,$(BUILD)/tests/sim/%.o,sim rig config oracle chosen majority/standbys net trace machine client \
                      databases/memory_log databases/server databases/testbed) \
                    $(patsubst %.c,$(BUILD)/planted/%.o,$(call files,participant/database/adapter,*.c))

@@ -571,7 +571,6 @@
 /* These concern deadlocks between databases. */
 #define DEADLOCK_MUTANT_MAP(X) \
     X(DEADLOCK_SESSION_NOT_PROVEN, "a session counts as a block's after that block has ended") \
-    X(DEADLOCK_NOT_CONFIRMED, "waits that have never existed together count as a cycle") \
     X(DEADLOCK_ANY_VICTIM, "an older block of a cycle is cancelled") \
     X(DEADLOCK_IN_ONE_DATABASE, "a cycle that the server can see has a second victim") \
     X(DEADLOCK_IGNORES_QUEUES, "a wait behind another waiting session is not seen") \
@@ -579,6 +578,7 @@
 
 /* test_wait_graph must find these. */
 #define WAIT_MUTANT_MAP(X) \
+    X(DEADLOCK_NOT_CONFIRMED, "waits that have never existed together count as a cycle") \
     X(DEADLOCK_WAITS_CONFUSED, "two successive waits for one holder count as one") \
     X(DEADLOCK_GUESSES_BRANCH, "an unnamed prepared transaction counts as any of those listed")
 

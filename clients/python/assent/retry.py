@@ -84,8 +84,8 @@ class Attempt:
     is_entered = False
     is_savepoint = False
     is_managed = False  # Whether a transaction has begun whose commit the package will see.
+    is_foreign = False  # Whether one has begun whose commit it will not see.
     is_ending = False  # Whether the work has returned.
-    is_opaque = False  # Whether the block may commit unnoticed from now on.
     has_committed = False  # After any commit, an error may be a hook's, and a repetition would apply work twice.
 
     def __init__(self, numbers: dict[str, int]) -> None:
@@ -96,7 +96,13 @@ class Attempt:
         self.is_entered, self.is_savepoint = True, getattr(yielded, "nested", False) is True
 
     def note_end(self) -> None:
-        self.is_ending, self.is_opaque = True, not self.is_managed
+        self.is_ending = True
+        self.is_foreign |= not self.is_managed
+
+    @property
+    def is_opaque(self) -> bool:
+        """Whether the block may have committed unnoticed."""
+        return self.is_ending and self.is_foreign
 
     def connections(self) -> list[Any]:
         return [connection for block in self.blocks for connection in block._given]
@@ -128,6 +134,11 @@ def note_begin(block: Block | None = None) -> Attempt | None:
         attempt.is_managed = True
         attempt.blocks += [block] if block else []
     return attempt
+
+
+def note_foreign() -> None:
+    if (attempt := current.get()) is not None:
+        attempt.is_foreign = True
 
 
 class Retries:

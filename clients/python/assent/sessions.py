@@ -13,6 +13,7 @@ from functools import lru_cache
 from typing import Any, Callable
 
 from .drivers import Connection, OpenBranch
+from .libpq import canceller_of
 from .values import Json
 
 CANCEL_SECONDS = 2.0
@@ -69,6 +70,7 @@ class Session:
         self.kind = driver_of(self.driver)
         self.number, self.descriptor = identify(self.driver, self.kind)
         self.inode = os.fstat(self.descriptor).st_ino
+        self.canceller = canceller_of(self.driver, self.kind)
 
     def is_open(self) -> bool:
         """A framework can close a connection without notice, and another one can then get its descriptor."""
@@ -143,6 +145,8 @@ class Session:
     def cancel(self) -> bool:
         """Returns false if there is no way to do that. mysqlclient does not keep the password."""
         driver, kill = self.driver, f"KILL QUERY {self.number:d}"
+        if self.canceller is not None:
+            return self.canceller.cancel()
         if self.kind == "asyncpg":
             asyncio.run_coroutine_threadsafe(driver._cancel(driver._loop.create_future()), driver._loop).result()
         elif self.kind in ("psycopg", "psycopg2"):

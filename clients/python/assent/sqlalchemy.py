@@ -27,7 +27,7 @@ from .blocking import Step, run
 from .client import Client
 from .drivers import OpenBranch
 from .errors import Error, Unknown
-from .retry import note_begin
+from .retry import note_begin, note_foreign
 from .sessions import Execute, execute_and_close
 from .sqlalchemy_aio import GreenletBackground, adapted_branch_on, in_loop, in_thread, run_uninterrupted, wait_for_step
 from .sqlalchemy_snapshot import AsyncSessionSnapshot, read_session, watch_reads
@@ -450,6 +450,7 @@ def claim_branch(session: Session, root: SessionTransaction, connection: Connect
         raise unsupported("it has begun a session's transaction without Assent")
     if member is None:
         unenlisted[root] = repr(connection.engine.url)  # The representation hides the password.
+        note_foreign()
     elif root in transactions:
         member.txn._watch.release()
         member.txn = transactions[root]

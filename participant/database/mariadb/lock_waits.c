@@ -27,7 +27,7 @@
     "h.trx_rows_locked > 0 AND h.trx_mysql_thread_id <> w.trx_mysql_thread_id AND (SELECT "        \
     "COUNT(*) FROM information_schema.innodb_trx WHERE trx_id = 0 AND trx_rows_locked > 0) = 1 + " \
     "(w.trx_id = 0)) LEFT JOIN information_schema.processlist p ON p.id = h.trx_mysql_thread_id "  \
-    "WHERE w.trx_state = 'LOCK WAIT' ORDER BY h.trx_state = 'LOCK WAIT' LIMIT 10000) waits "       \
+    "WHERE w.trx_state = 'LOCK WAIT' ORDER BY h.trx_state = 'LOCK WAIT', waiter LIMIT 10000) w "   \
     "UNION ALL SELECT id, NULL, NULL, NULL, NULL FROM information_schema.processlist "             \
     "WHERE state LIKE 'Waiting for%%lock' UNION ALL SELECT NULL, EXISTS (SELECT 1 FROM "           \
     "information_schema.processlist WHERE id = %" PRIu64 "), EXISTS (SELECT 1 FROM "               \

@@ -242,6 +242,7 @@ class Deadlocks(unittest.TestCase):
         labels = [(each["label"], each["blocker"]["label"]) for each in rows]
         self.assertEqual(labels, [("checkout", "nightly report")] * 4)
         eventually(lambda: 'assent_database_lock_waits{node="shop"} 2' in call("GET", "/metrics"))
+        eventually(lambda: "shop: a session has waited long for a lock" in call("GET", "/overview.json"))
         self.assertEqual([block.verdict for block in [holder, *waiters]], [None] * 5)
         self.assertNotRegex(report, "(ledger|shop|depot): deadlocks between")
 

@@ -1,4 +1,4 @@
-/* The edges that one participant reports, for courses of events that the simulator hardly has. */
+/* Rules of the wait-for graph that need a course of events which the simulator hardly has. */
 #define ASSENT_MUTANTS 1
 
 #include <setjmp.h>
@@ -8,6 +8,7 @@
 
 #include <cmocka.h>
 
+#include "lib/protocol/sql/deadlock.h"
 #include "lib/wire/ops_codec.h"
 #include "participant/database/adapter/protocol/wait_graph.h"
 #include "participant/database/adapter/state/running_blocks.h"
@@ -156,11 +157,54 @@ static void a_long_queue_has_one_edge_for_each_waiter(void **state)
     end();
 }
 
+static void a_holder_that_does_not_wait_hides_no_other_holder(void **state)
+{
+    const struct lock_wait waits[] = {
+        {.waiter = 1, .holder = 2}, {.waiter = 1, .holder = 3}, {.waiter = 3, .holder = 4}};
+    (void)state;
+    begin();
+    for (int round = 0; round < 2; round++)
+        run_round(4, waits, 3, 0);
+    assert_int_equal(report(1, true), 3);
+    end();
+}
+
+/* Block 1 waited for block 2 until 300 ms before an answer. The opposite wait has begun this long
+ * before the other answer, whose round trip takes 100 ms. */
+static bool is_victim(uint32_t first_seen_us, enum mutant mutant)
+{
+    struct deadlock_search search = {.block = block(2)};
+    struct writer answer[2] = {0};
+    mutant_active = mutant;
+    waits_answer_write(&answer[0], &(struct waits_answer){.last_seen_us = 300000});
+    waits_edge_write(&answer[0], &(struct waits_edge){block(1), block(2), 900000});
+    waits_answer_write(&answer[1], &(struct waits_answer){0});
+    waits_edge_write(&answer[1], &(struct waits_edge){block(2), block(1), first_seen_us});
+    deadlock_add(&search, 1, writer_view(&answer[0]), 0);
+    deadlock_add(&search, 2, writer_view(&answer[1]), 100000);
+    const node_id database = deadlock_find(&search);
+    writer_free(&answer[0]);
+    writer_free(&answer[1]);
+    deadlock_free(&search);
+    mutant_active = 0;
+    return database == 2;
+}
+
+static void the_waits_of_a_cycle_must_have_existed_together(void **state)
+{
+    (void)state;
+    assert_true(is_victim(400000, 0));
+    assert_false(is_victim(399999, 0));
+    assert_true(is_victim(399999, MUTANT_DEADLOCK_NOT_CONFIRMED));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_new_wait_for_the_same_holder_begins_anew),
         cmocka_unit_test(an_unnamed_holder_is_named_only_if_there_is_one_candidate),
+        cmocka_unit_test(a_holder_that_does_not_wait_hides_no_other_holder),
+        cmocka_unit_test(the_waits_of_a_cycle_must_have_existed_together),
         cmocka_unit_test(a_long_queue_has_one_edge_for_each_waiter),
     };
     return cmocka_run_group_tests_name("wait_graph", tests, NULL, NULL);

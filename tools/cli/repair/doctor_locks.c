@@ -4,9 +4,6 @@
 #include "tools/status/activity/top.h"
 #include "tools/status/findings.h"
 
-/* A deadlock has ended well before this. */
-#define LONG_WAIT_MS 5000
-
 static const char *holder_of(const json_t *row)
 {
     return field_text(json_object_get(row, "blocker"), "holder", "");
@@ -24,7 +21,7 @@ static void report_holders(const struct checkup *c, const json_t *rows)
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
         size_t first = i, waiters = 0;
-        if (field_number(row, "age_us") < LONG_WAIT_MS * 1000LL ||
+        if (field_number(row, "age_us") < LONG_LOCK_WAIT_MS * 1000LL ||
             strcmp(field_text(row, "kind", ""), stage_name(STAGE_ROW_LOCK, false)) != 0)
             continue;
         for (size_t k = json_array_size(rows); k-- > 0;) {
@@ -52,7 +49,7 @@ void doctor_look_at_locks(const struct command_call *call, const struct checkup 
         databases +=
             cluster_has_database(&cluster->node[i]) && !cluster_is_standby(&cluster->node[i]);
     EACH_NODE (node, c->state) {
-        has_long_wait |= node->database_lock_wait_ms >= LONG_WAIT_MS;
+        has_long_wait |= node->database_lock_wait_ms >= LONG_LOCK_WAIT_MS;
         if (node->database_waits_obstacle != NULL && databases > 1)
             findings_add(c->findings, false, "locks",
                          "%s: deadlocks between databases are not detected, because %s", node->name,

@@ -1,6 +1,7 @@
 #include "tools/gateway/monitor/overview.h"
 
 #include "clients/c/admin.h"
+#include "tools/status/activity/top.h"
 #include "tools/status/blocks/availability.h"
 #include "tools/status/change_state.h"
 #include "tools/status/failovers.h"
@@ -184,6 +185,11 @@ static json_t *advice_json(const struct cluster_state *c)
     EACH_NODE (n, c)
         EACH_ROW (row, &n->database_warning)
             json_array_append_new(all, json_pack("{s:s++}", "text", n->name, ": ", row->text));
+    EACH_NODE (n, c)
+        if (n->database_lock_wait_ms >= LONG_LOCK_WAIT_MS)
+            json_array_append_new(all, json_pack("{s:s+}", "text", n->name,
+                                                 ": a session has waited long for a lock. Its "
+                                                 "holder is under \"Waiting transactions\"."));
     return all;
 }
 

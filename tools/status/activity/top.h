@@ -8,4 +8,7 @@
  * worst rows, and "silent". It reorders the records. */
 json_t *top_json(struct records *records, size_t limit);
 
+/* A lock wait of a block is a problem after this time. A deadlock has ended well before. */
+#define LONG_LOCK_WAIT_MS 5000
+
 #endif

@@ -37,6 +37,18 @@ static struct waits waits_of(struct waits all, uint64_t session)
     return (struct waits){n == 0 ? NULL : all.wait + first, n};
 }
 
+/* Returns whether a session waits, and only for holders for which the one behind it waits too. */
+static bool merely_queues(struct waits ahead, struct waits behind)
+{
+    size_t shared = 0;
+    if (MUTANT(DEADLOCK_IGNORES_QUEUES))
+        return ahead.n > 0;
+    for (size_t i = 0; i < behind.n && shared < ahead.n; i++)
+        while (shared < ahead.n && ahead.wait[shared].holder == behind.wait[i].holder)
+            shared++;
+    return ahead.n > 0 && shared == ahead.n;
+}
+
 void lock_queue_reduce(struct sample_job *sample)
 {
     const struct waits all = waits_in(sample);
@@ -45,21 +57,9 @@ void lock_queue_reduce(struct sample_job *sample)
         qsort(all.wait, all.n, sizeof *all.wait, by_sessions);
     for (size_t at = 0; at < all.n;) {
         const struct waits own = waits_of(all, all.wait[at].waiter);
-        const struct lock_wait *nearest = own.wait;
-        size_t fewest = SIZE_MAX;
-        for (size_t i = 0; i < own.n; i++) {
-            const size_t ahead = waits_of(all, own.wait[i].holder).n;
-            if (ahead == 0)
+        for (size_t i = 0; i < own.n; i++)
+            if (!merely_queues(waits_of(all, own.wait[i].holder), own))
                 writer_raw(&kept, &own.wait[i], sizeof *own.wait);
-            if (ahead < fewest) {
-                nearest = &own.wait[i];
-                fewest = ahead;
-            }
-        }
-        if (MUTANT(DEADLOCK_IGNORES_QUEUES))
-            fewest = 0;
-        if (fewest > 0)
-            writer_raw(&kept, nearest, sizeof *nearest);
         at += own.n;
     }
     writer_free(&sample->waits);

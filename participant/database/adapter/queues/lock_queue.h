@@ -4,9 +4,9 @@
 
 #include "participant/database/adapter/job.h"
 
-/* A server reports that a session waits for all that are ahead of it in a lock's queue. This keeps
- * only its waits for holders that do not wait themselves, or else for the one nearest to the head.
- * A deadlock remains visible, and the sessions that merely queue are not part of its cycle. */
+/* A server reports that a session waits for all that are ahead of it in a lock's queue. This drops
+ * its wait for a session that waits only for others of those. A deadlock remains visible, and the
+ * sessions that merely queue are not part of its cycle. */
 void lock_queue_reduce(struct sample_job *sample);
 /* MariaDB and MySQL do not say which prepared transaction holds a lock. If a wait for one has
  * lasted since the previous sample, and only one name is listed in both, this adds that name. It is

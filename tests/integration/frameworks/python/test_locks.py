@@ -3,6 +3,7 @@
 import asyncio
 import json
 import os
+import socket
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -24,7 +25,7 @@ from bank import (DATABASES, DEADLINE, DRIVERS, GATEWAY, Case, async_engine, con
 from django.conf import settings
 from django.db import connections, transaction
 from django.test import override_settings
-from harness import eventually, fresh
+from harness import WORK, eventually, fresh
 from sqlalchemy.ext.asyncio import AsyncSession
 from sqlalchemy.orm import Session
 from test_async_atomic import URLS, open_asyncpg, open_psycopg
@@ -295,6 +296,28 @@ class Locks(Case):
             for each in c.values():
                 execute(each, add(id, 1))
         self.assertEqual(values(c, id), [1] * len(c))
+
+    def test_a_cancel_request_lets_other_threads_run(self):
+        # The request passes through threads of this process, so it never ends if it keeps the interpreter's lock.
+        def copy(source, sink):
+            with suppress(OSError):
+                while data := source.recv(65536):
+                    sink.sendall(data)
+                sink.shutdown(socket.SHUT_RDWR)
+
+        def relay():
+            with suppress(OSError):
+                while near := self.enterContext(listener.accept()[0]):
+                    (far := self.enterContext(socket.socket(socket.AF_UNIX))).connect(f"{WORK}/ledger/.s.PGSQL.5432")
+                    for ends in (near, far), (far, near):
+                        threading.Thread(target=copy, args=ends, daemon=True).start()
+
+        listener = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        threading.Thread(target=relay, daemon=True).start()
+        for driver, _ in DRIVERS:
+            with closing(driver.connect(f"postgresql://app@127.0.0.1:{listener.getsockname()[1]}/bank")) as c:
+                with self.assertRaisesRegex(assent.Aborted, "TIMED_OUT"), self.db.atomic(ledger=c, time_limit=0.2):
+                    execute(c, f"SELECT pg_sleep({DEADLINE})")
 
     def test_a_time_limit_has_no_effect_after_the_commit_request(self):
         id, call, clock = new_row(SHOP), Transport.call_id, time.monotonic

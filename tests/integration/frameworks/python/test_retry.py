@@ -109,6 +109,15 @@ class Retry(Case):
         for each in engines.values():
             each.dispose()
 
+    def test_retry_does_not_repeat_a_session_that_has_committed_without_assent(self):
+        assent.sqlalchemy.enlist(self.db, shop=(enlisted := engine("shop")))
+        plain = engine("ledger")
+        self.runs_once(assent.Aborted, lambda session: sqlalchemy.event.listen(session, "after_commit", lambda _: fail(
+            failure(assent.Aborted, "CONFLICT"))), block=sessionmaker(plain, twophase=True).begin,
+            run=lambda session, name, text: name == "ledger" and session.execute(sqlalchemy.text(text)))
+        for each in enlisted, plain:
+            each.dispose()
+
     def test_retry_repeats_an_async_block(self):
         async def main():
             ledger, prefix, states = await open_asyncpg("ledger"), fresh(), ["40001"]

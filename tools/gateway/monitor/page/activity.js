@@ -7,6 +7,7 @@ import { duration, some } from './units.js';
 const EVERY_MS = 2000;
 const TIMEOUT_MS = 10000;
 const TXID = /^[0-9a-f]{8}-[0-9a-f]{4}-7[0-9a-f]{3}-[0-9a-f]{4}-[0-9a-f]{12}$/i;
+const BLOCK = /^.{14}7ffd/;
 /** @type {Record<string, string>} */
 const COLORS = { link: 'network', lock: 'locks', row_lock: 'locks', disk: 'disk', statement: 'disk', service: 'disk' };
 
@@ -15,6 +16,9 @@ let lookups = 0;
 
 /** @type {(txid: string) => Element} */
 export const txidButton = (txid) => el('button', { type: 'button', class: 'txid', value: txid }, txid);
+
+/** @type {(id: string | null) => Child} A running block has no timeline, and a plain session has no id. */
+const waiter = (id) => (id === null || BLOCK.test(id) ? el('code', {}, id ?? '') : txidButton(id));
 
 /** @type {(text: string) => Element} */
 const wraps = (text) => el('div', { class: 'wraps' }, text);
@@ -43,7 +47,7 @@ async function get(path, wanted) {
 /** @param {Top} top */
 function showTop(top) {
   patch(byId('waiting'), [listing('Waiting transactions', ['Age', 'Transaction', 'Client', 'Label', 'Waits for'],
-    top.waiting.map((row) => [duration(row.age_us), row.txid ? txidButton(row.txid) : '', row.client ?? '', wraps(row.label ?? ''),
+    top.waiting.map((row) => [duration(row.age_us), waiter(row.txid), row.client ?? '', wraps(row.label ?? ''),
       wraps(row.waits_for)])), silence(top.silent)]);
   patch(byId('contended'), [listing('Contended keys', ['Key', 'Node', 'Blocked', 'Aborted', 'Waited'],
     top.keys.map((row) => [wraps(row.blocker.subject), row.node, `${row.conflicts}`, `${row.aborts}`, duration(row.wait_us)]))]);
