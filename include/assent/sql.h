@@ -90,7 +90,8 @@ ASSENT_API const char *assent_txn_sqlstate(const assent_txn *t);
 /* Adds a new branch, and writes its name (letters, digits and dashes) into
  * name[ASSENT_BRANCH_TEXT]. Prepare your work under that name before you commit, with the
  * statements that the guide gives; the commit then decides the branch. A branch that no commit
- * includes within the node's branch-timeout is rolled back. */
+ * includes within the node's branch-timeout is rolled back. The databases commit in the reverse
+ * order of their first branches. */
 ASSENT_API assent_status assent_branch(assent_txn *t, const char *database, char *name);
 /* The same in two steps, which different processes may perform. assent_branch_name generates a
  * name, and assent_branch_add adds the branch with it. A name needs no node, but belongs to the
