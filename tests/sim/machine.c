@@ -686,6 +686,7 @@ void machine_install(struct machine *m, const struct cluster *c)
     else
         sim_say(m->sim, "another %s takes the place of the one that was lost", self->name);
     m->absent = false;
+    m->installs++;
     make_store(m);
 }
 

@@ -83,6 +83,7 @@ struct machine {
     struct storage *storage;
     struct sim_timer deadline, turn, poll, second, follow, stopping, death;
     uint64_t starts;
+    uint64_t installs; /* how often it has begun with an empty disk */
     uint32_t incarnation_max;
     uint64_t restored_us; /* When its disk last returned to an earlier state, or 0. */
 };

@@ -30,6 +30,7 @@ struct branch_seen {
 struct acceptor_seen {
     bool any;
     struct acceptor_record record; /* the newest */
+    uint64_t install;              /* the machine's installation whose disk holds that record */
     bool finished;
     bool forgot; /* and has said so: takes part in nothing any more */
 };
@@ -322,6 +323,7 @@ static void durable_acceptance(struct oracle *o, struct seen *t, const struct ma
     if (now.whole_abort)
         note_quorum(o, t, m->self->id, now.head.epoch, WHOLE, now.whole_ballot, VOTE_ABORTED);
     a->any = true;
+    a->install = m->installs;
     a->record = now;
 }
 
@@ -577,7 +579,7 @@ static void sent_promise(struct oracle *o, struct seen *t, const struct machine 
 {
     struct acceptor_seen *a = acceptor_of(t, m);
     if (msg->promise.forgotten) {
-        if (a->any && !a->finished)
+        if (a->any && !a->finished && a->install == m->installs)
             sim_fail(o->sim, "forgotten", "%s says that it has forgotten %s, and has a record",
                      m->self->name, sim_txid(&t->txid).text);
         a->forgot = true;
