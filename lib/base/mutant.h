@@ -431,6 +431,7 @@
     X(ID_PARTS_NOT_ASKED, "a repeat does not ask the databases about their parts") \
     X(ID_LOSSES_NOT_FRESH, "a repeat relies on losses that were fetched earlier") \
     X(ID_SLOW_INQUIRY_TRUSTED, "an inquiry counts although a loss has happened meanwhile") \
+    X(ID_ASSUMES_READ, "an inquiry without a read makes its request count as younger") \
     X(ID_BLOCK_READS_FIRST, "the first request of a block waits for a read of its receipt") \
     X(ID_REPEAT_RUNS_FIRST, "a repeat runs before it has asked about losses") \
     X(ID_NO_HISTORY_NO_LOSS, "an id counts as unused although the losses are unknown") \

@@ -303,7 +303,9 @@ static void inquire(struct id_machine *m, const struct id_context *now)
                        ((request->may_be_repeat || waited) && !is_turned_away(m));
     if (waited)
         m->request.seen_ms = MIN(request->seen_ms, m->inquired_ms);
-    m->inquired_ms = now->wall_ms;
+    /* Without a read, an older receipt may exist, and may soon be lost. */
+    if (m->state == ID_READING || MUTANT(ID_ASSUMES_READ))
+        m->inquired_ms = now->wall_ms;
     m->inquired_map = now->map;
     inquiry_begin(&m->inquiry, aborts);
     bool follows_map = request->seen_ms > now->map_made_ms;

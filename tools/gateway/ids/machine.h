@@ -124,8 +124,8 @@ struct id_machine {
     bool awaits_part;   /* A participant has not confirmed its part, but may still do so. */
     struct overload overload;
     bool has_read;         /* It has looked for the receipt since its last pause. */
-    uint64_t inquired_ms;  /* The Unix time of the last inquiry. At first, that of the request. */
-    uint32_t inquired_map; /* The newest map that the gateway had heard of at that time. */
+    uint64_t inquired_ms;  /* When a read last found no receipt. At first, the request's time. */
+    uint32_t inquired_map; /* The newest map that the gateway had heard of at the last inquiry. */
     uint64_t pause_us;
     struct inquiry inquiry;
     enum inquiry_finding finding;
