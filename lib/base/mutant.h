@@ -295,6 +295,7 @@
     X(EVICTED_RETURNS_AT_ONCE, "an evicted replica returns without a delay") \
     X(UNANSWERED_IS_NOT_LATE, "a replica that receives only now and then never becomes slow") \
     X(IMPAIRED_HOME_IS_KEPT, "a coordinator that cannot store a map keeps its clients") \
+    X(BALLOT_EXPIRES_IN_PROGRESS, "a ballot for a map has no time for its second question") \
     X(ONE_REFUSAL_ENDS_BALLOT, "one coordinator that hears a lost replica blocks its drop") \
     X(VOTES_NOT_ASKED_AGAIN, "a late acceptance waits for the in-doubt timeout")                   \
     /* backups */                                                                                  \

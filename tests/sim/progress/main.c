@@ -292,6 +292,14 @@ static void try_hung_source(struct session *s)
     try_with_seed(s, "5/source-hangs", t, 5550100545);
 }
 
+/* With this seed, a distant coordinator's ballot needs two round trips for its promises. */
+static void try_distant_ballot(struct session *s)
+{
+    struct trial t = {.datacenters = 5, .majority = true, .longest_ms = PROMPT_MS + TAKEOVER_MS};
+    t.ailment[0] = t.ailment[1] = AILMENT_FAR;
+    try_with_seed(s, "5/distant-ballot", t, 29341872100001);
+}
+
 int main(int argc, char **argv)
 {
     bool until_failed = argc > 1 && strcmp(argv[1], "--until-failed") == 0;
@@ -316,6 +324,7 @@ int main(int argc, char **argv)
     try_two_maps_behind(&s);
     try_fenced(&s);
     try_hung_source(&s);
+    try_distant_ballot(&s);
     try_one_in_doubt(&s);
     try(&s, "3/flooded-move",
         (struct trial){
