@@ -15,8 +15,8 @@
     "holder FROM performance_schema.data_lock_waits) l ON l.waiter = w.trx_id"
 #define NO_WAITS "(SELECT NULL holder) l ON FALSE"
 
-/* The last part is the row about the query itself. InnoDB refreshes its tables only if nobody has
- * read them for 100 ms, so they are current only if they show this query with its random number. */
+/* The last part is the row about this session. InnoDB refreshes its tables only if nobody has read
+ * them for 100 ms, so they are current only if they show a query with the sample's random number. */
 #define WAITS_QUERY                                                                                \
     "SELECT /* %" PRIu64 " */ * FROM (SELECT w.trx_mysql_thread_id waiter, h.trx_mysql_thread_id " \
     "holder, CONCAT_WS(' ', w.trx_requested_lock_id, w.trx_wait_started, h.trx_id, "               \
@@ -68,21 +68,32 @@ static void take_waits(const struct mariadb *m, struct job *job, MYSQL_RES *rows
 }
 
 /* All statements share one message, because the server may be far away. */
-static void ask(struct mariadb *m, struct job *job, const char *waits)
+static void ask_after(struct mariadb *m, struct job *job, const char *waits, const char *seconds)
 {
     const uint64_t number = random_bits();
-    job_sample(job)->prepared.len = 0;
-    take_prepared(job, maria_query(m, job,
-                                   "XA RECOVER; START TRANSACTION WITH CONSISTENT SNAPSHOT, READ "
-                                   "ONLY; " WAITS_QUERY "; " END_TRANSACTION,
-                                   number, waits, job_sample(job)->session, number));
-    if (job->status == ASSENT_OK && mysql_next_result(m->conn) != 0)
-        maria_fail(m, job, false);
+    job_sample(job)->prepared.len = job_sample(job)->waits.len = 0;
+    take_prepared(
+        job, maria_query(m, job,
+                         "XA RECOVER; START TRANSACTION WITH CONSISTENT SNAPSHOT, READ "
+                         "ONLY; DO /* %" PRIu64 " */ SLEEP(%s); " WAITS_QUERY "; " END_TRANSACTION,
+                         number, seconds, number, waits, job_sample(job)->session, number));
+    for (int i = 0; i < 2; i++)
+        if (job->status == ASSENT_OK && mysql_next_result(m->conn) != 0)
+            maria_fail(m, job, false);
     if (job->status == ASSENT_OK)
         take_waits(m, job, maria_next_rows(m, job));
     if (job->status == ASSENT_OK ? mysql_next_result(m->conn) != 0
                                  : !m->c.broken && !maria_command(m, END_TRANSACTION))
         m->c.broken = true;
+}
+
+/* If another program reads the tables less than ten times a second, a little over 200 ms contain
+ * 100 ms without a read. The next read then refreshes them, whoever makes it. */
+static void ask(struct mariadb *m, struct job *job, const char *waits)
+{
+    ask_after(m, job, waits, "0");
+    if (job->status == ASSENT_OK && job_sample(job)->is_outdated)
+        ask_after(m, job, waits, "0.21");
 }
 
 void maria_lock_waits(struct connection *c, struct job *job)

@@ -3,6 +3,7 @@
 import itertools
 import json
 import os
+import re
 import subprocess
 import threading
 import time
@@ -154,6 +155,30 @@ class Deadlocks(unittest.TestCase):
 
     def test_the_younger_of_two_blocks_is_the_victim_in_every_pair_of_servers(self):
         for each in [threads.submit(self.cross, *pair) for pair in itertools.permutations(DATABASES, 2)]:
+            each.result()
+
+    def test_a_victim_is_counted_once(self):
+        def count():
+            return int(re.search(r"^assent_gateway_deadlocks_total\S* (\d+)", call("GET", "/metrics"), re.M)[1])
+
+        before = count()
+        self.cross("ledger", "archive")
+        self.assertEqual(count(), before + 1)
+
+    def test_a_monitor_that_keeps_innodbs_tables_cached_hides_no_deadlock(self):
+        stop = threading.Event()
+        self.addCleanup(stop.set)
+
+        def monitor(session):
+            while not stop.wait(0.1005):
+                session.run("SELECT COUNT(*) FROM information_schema.innodb_trx")
+
+        def check(database):
+            threads.submit(monitor, Session(database))
+            for _ in range(3):
+                self.cross("ledger", database)
+
+        for each in [threads.submit(check, database) for database in DATABASES if database not in SOCKETS]:
             each.result()
 
     def test_a_cycle_can_have_a_shared_lock_of_a_session_that_has_only_read(self):

@@ -15,6 +15,8 @@
 #define ASK_MS       1000u
 #define TOKEN_BYTES  (TXID_BYTES + 1 + SESSIONS_MAX * sizeof(uint64_t))
 
+enum token_flag { WANTS_EDGES = 1, IS_VICTIM = 2 };
+
 struct session {
     const struct cluster_node *database;
     uint64_t number, stamp;
@@ -28,6 +30,7 @@ struct round {
     struct deadlock_search search;
     uint64_t began_us;
     uint32_t awaited, sessions;
+    bool is_victim; /* This report or an earlier one has been told so. */
     struct session session[SESSIONS_MAX];
 };
 
@@ -70,7 +73,9 @@ static bool read_token(struct round *round, const char *token, struct refusal *n
     struct reader r = reader_of(bytes_of(bytes, len));
     r.bad = len > sizeof bytes || !bytes_from_hex(token, bytes, len);
     reader_raw(&r, round->report.block.b, TXID_BYTES);
-    round->report.wants_edges = reader_u8(&r) != 0;
+    const uint8_t flags = reader_u8(&r);
+    round->report.wants_edges = (flags & WANTS_EDGES) != 0;
+    round->is_victim = (flags & IS_VICTIM) != 0;
     for (uint32_t i = 0; i < round->sessions && r.rest.len > 0; i++)
         round->session[i].stamp = reader_u64(&r);
     return (!r.bad && waits_is_block(&round->report.block)) ||
@@ -127,7 +132,8 @@ static json_t *token_of(const struct round *round)
     struct writer bytes = {0};
     char token[2 * TOKEN_BYTES + 1];
     writer_raw(&bytes, round->report.block.b, TXID_BYTES);
-    writer_u8(&bytes, deadlock_is_possible(&round->search));
+    writer_u8(&bytes, (uint8_t)((deadlock_is_possible(&round->search) ? WANTS_EDGES : 0) |
+                                (round->is_victim ? IS_VICTIM : 0)));
     for (uint32_t i = 0; i < round->sessions; i++)
         writer_u64(&bytes, round->session[i].stamp);
     bytes_hex(writer_view(&bytes), token);
@@ -135,12 +141,17 @@ static json_t *token_of(const struct round *round)
     return json_string(token);
 }
 
-static json_t *announce_victim(const struct round *round, const char *database)
+/* A victim goes on reporting until its statement has been cancelled, but it is counted once. */
+static json_t *announce_victim(struct round *round, const char *database)
 {
-    round->request->gateway->counts.deadlocks++;
-    LOG(LOGGER_INFO, "gateway.deadlock", "a block is the victim of a deadlock between databases",
-        LOG_TEXT("label", round->report.label), LOG_TEXT("waits_in", database),
-        LOG_TEXT("sessions", round->report.sessions));
+    if (!round->is_victim) {
+        round->request->gateway->counts.deadlocks++;
+        LOG(LOGGER_INFO, "gateway.deadlock",
+            "a block is the victim of a deadlock between databases",
+            LOG_TEXT("label", round->report.label), LOG_TEXT("waits_in", database),
+            LOG_TEXT("sessions", round->report.sessions));
+    }
+    round->is_victim = true;
     return json_sprintf("deadlock detected between databases: this block waited in %s for a lock "
                         "whose holder waited for this block. Nothing has committed, and you can "
                         "repeat the block",
@@ -152,11 +163,10 @@ static void end_question(struct round *round)
     if (--round->awaited > 0)
         return;
     const node_id waits_in = deadlock_find(&round->search);
-    json_t *answer = json_pack("{s:o, s:i}", "token", token_of(round), "pause_ms",
-                               (int)deadlock_pause_ms(&round->search));
-    if (waits_in != 0)
-        json_object_set_new(answer, "deadlock",
-                            announce_victim(round, cluster_node(round->cluster, waits_in)->name));
+    json_t *verdict =
+        waits_in == 0 ? NULL : announce_victim(round, cluster_node(round->cluster, waits_in)->name);
+    json_t *answer = json_pack("{s:o, s:i, s:o*}", "token", token_of(round), "pause_ms",
+                               (int)deadlock_pause_ms(&round->search), "deadlock", verdict);
     request_answer_json(round->request, 200, answer);
     deadlock_free(&round->search);
     free(round);
