@@ -1,6 +1,7 @@
 {{/* The StatefulSet of the datacenters or of one participant, with its external Service if it has an address. It takes
      a dictionary of `root`, `name`, `component`, `values`, `address`, `ports`, and `places`, which has a name for each pod.
-     A standby also has `apart`, the selector of the pods that should run elsewhere. */}}
+     A standby also has `apart`, the selector of the pods that should run elsewhere. With `hasPeers`, the admin pod
+     restarts the pod after a change. */}}
 {{- define "assent.statefulSet" -}}
 {{- $root := .root }}
 {{- $own := list $root .component }}
@@ -16,7 +17,7 @@ spec:
   replicas: {{ len .places }}
   # No pod is ready without a quorum, so all must start together. Updates still replace one pod at a time.
   podManagementPolicy: Parallel
-  updateStrategy: {type: RollingUpdate}
+  updateStrategy: {{ ternary "{type: OnDelete, rollingUpdate: null}" "{type: RollingUpdate}" (not (not .hasPeers)) }}
   minReadySeconds: 5
   selector:
     matchLabels: {{- include "assent.selector" $own | nindent 6 }}
@@ -38,6 +39,16 @@ spec:
           whenUnsatisfiable: {{ ternary "DoNotSchedule" "ScheduleAnyway" $root.Values.zones.required }}
           labelSelector:
             matchLabels: {{- include "assent.selector" $own | nindent 14 }}
+            {{- $idle := list }}
+            {{- range $i, $place := .places }}
+              {{- if eq $place "-" }}
+                {{- $idle = append $idle (printf "%s-%d" $.name $i) }}
+              {{- end }}
+            {{- end }}
+            {{- if $idle }}
+            # The idle pod of a removed datacenter does not occupy its zone.
+            matchExpressions: [{key: statefulset.kubernetes.io/pod-name, operator: NotIn, values: {{ toJson $idle }}}]
+            {{- end }}
       {{- else if .apart }}
       topologySpreadConstraints:
         {{- range list "kubernetes.io/hostname" $root.Values.zones.topologyKey | uniq }}

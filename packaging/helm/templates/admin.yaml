@@ -13,17 +13,28 @@
 {{- end }}
 {{- $participants := list }}
 {{- $standbys := list }}
+{{- $candidates := dict }}
 {{- range $participant, $_ := .Values.participants }}
   {{- if has $local (list "" .datacenter) }}
     {{- $first := get $.Values.participants (.standbyOf | default "") | default dict }}
     {{- $line := printf "%s=%s:7100 --datacenter %s --%s %s" $participant
         (.address | default (printf "%s-%s-0.%s" $name $participant $domain)) .datacenter
         (ternary "database" "service" (empty .service)) (coalesce .service .database $first.database | toString | replace "$" "$$") }}
+    {{- $database := .standbyOf | default $participant }}
+    {{- $_ := set $candidates $database (prepend (get $candidates $database | default list) (print $name "-" $participant)) }}
     {{- if .standbyOf }}
       {{- $standbys = append $standbys (print $line " --standby-of " .standbyOf) }}
     {{- else }}
       {{- $participants = append $participants $line }}
     {{- end }}
+  {{- end }}
+{{- end }}
+{{- $groups := list }}
+{{- $sets := list }}
+{{- range $_, $peers := $candidates }}
+  {{- if gt (len $peers) 1 }}
+    {{- $groups = append $groups (join " " $peers) }}
+    {{- $sets = concat $sets $peers }}
   {{- end }}
 {{- end }}
 {{- $participants = concat $participants $standbys -}}
@@ -40,6 +51,10 @@ metadata:
   labels: {{- include "assent.labels" $own | nindent 4 }}
 rules:
   - {apiGroups: [""], resources: [secrets], resourceNames: [{{ $name }}-credentials], verbs: [patch]}
+  {{- range $sets }}
+  - {apiGroups: [apps], resources: [statefulsets], resourceNames: [{{ . }}], verbs: [get]}
+  - {apiGroups: [""], resources: [pods], resourceNames: [{{ . }}-0], verbs: [get, delete]}
+  {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -73,6 +88,7 @@ spec:
           {{- include "assent.container" (list . .Values.admin) | nindent 10 }}
             - {name: CREATE, value: {{ join " " $create | quote }}}
             - {name: PARTICIPANTS, value: {{ join "\n" $participants | quote }}}
+            - {name: CANDIDATES, value: {{ join "\n" $groups | quote }}}
             - {name: DATACENTERS, value: "{{ range .Values.datacenters }}{{ .name }} {{ end }}"}
             - {name: SECRET, value: {{ $name }}-credentials}
             - {name: HOME, value: /var/lib/assent}

@@ -73,6 +73,6 @@ spec:
 ---
 {{ include "assent.statefulSet" (dict "root" $ "name" (print $name "-" $participant) "component" (print "participant-" $participant)
     "values" (mergeOverwrite (deepCopy $.Values.nodes) (pick $first "database" "existingSecret") .)
-    "apart" (and .standbyOf $together) "address" .address "ports" (list 7100) "places" (list $participant)) }}
+    "hasPeers" (gt (len $peers) 1) "apart" (and .standbyOf $together) "address" .address "ports" (list 7100) "places" (list $participant)) }}
 {{- end }}
 {{- end }}

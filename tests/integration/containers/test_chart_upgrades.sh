@@ -36,7 +36,7 @@ etcd --data-dir etcd --{listen,advertise}-client-urls="http://127.0.0.1:$((port 
     --listen-peer-urls "http://127.0.0.1:$((port + 2))" >etcd.log 2>&1 &
 children+=($!)
 kube-apiserver --etcd-servers "http://127.0.0.1:$((port + 1))" --cert-dir api --{bind,advertise}-address=127.0.0.1 --secure-port "$port" \
-    --endpoint-reconciler-type none --token-auth-file tokens.csv --service-account-{key,signing-key}-file=accounts.key \
+    --endpoint-reconciler-type none --authorization-mode RBAC --token-auth-file tokens.csv --service-account-{key,signing-key}-file=accounts.key \
     --service-account-issuer "$HELM_KUBEAPISERVER" >api.log 2>&1 &
 children+=($!)
 ok 'the API server starts' eventually api /api/v1/namespaces/default || finish
@@ -63,7 +63,8 @@ reports_removal() { admin_pod && [ "$(stored removed)" = 'dc2 dc3' ]; }
 ok 'the admin pod reports that' eventually reports_removal
 fails 'the later ones cannot move up' 1 'assent-3 from datacenter dc4' with dc1 dc4 dc5
 ok 'the entries can be marked' with dc1 dc2- dc3- dc4 dc5
-like 'the others keep their pods' "$(helm get manifest assent)" 'PLACES, value: "dc1 - - dc4 dc5"' 'replicas: 5' 'minDomains: 3'
+like 'the others keep their pods' "$(helm get manifest assent)" 'PLACES, value: "dc1 - - dc4 dc5"' 'replicas: 5' 'minDomains: 3' \
+    'pod-name, operator: NotIn, values: \["assent-1","assent-2"\]'
 ok 'an idle pod is ready' env PLACES='dc1 - -' POD_NAME=assent-1 "$ROOT/packaging/helm/scripts/node" ready
 for node in "${nodes[@]}"; do kill9 "$node"; done
 
@@ -79,4 +80,40 @@ ok 'an operator changes it' eventually assent database resume ledger --yes --no-
 ok '... completely' assent change wait
 ok 'the admin pod restarts' admin_pod "$line"
 like '... and leaves it' "$(active_url)" /operator
+
+# No controller runs, so the test creates the pods and writes the statuses.
+sets=/apis/apps/v1/namespaces/default/statefulsets pods=/api/v1/namespaces/default/pods
+patch() { api "$1" -X PATCH -H 'Content-Type: application/merge-patch+json' -d "$2" >/dev/null; }
+candidates() { upgrade --reuse-values --set "participants.ledger.datacenter=dc1,participants.ledger.database=postgresql://db/bank" "$@"; }
+ok 'a database is added' candidates
+ok '... and two standbys' candidates --set=participants.ledger-{2,3}.{datacenter=dc1,standbyOf=ledger}
+is 'Kubernetes does not restart their pods' "$(api $sets | jq -r '.items[].spec.updateStrategy.type' | xargs)" \
+    'RollingUpdate OnDelete OnDelete OnDelete'
+CANDIDATES=$(api /apis/apps/v1/namespaces/default/deployments/assent-admin |
+    jq -r '.spec.template.spec.containers[0].env[] | select(.name == "CANDIDATES") | .value')
+export CANDIDATES
+api /api/v1/namespaces/default/serviceaccounts --json '{"metadata": {"name": "default"}}' >/dev/null
+api /api/v1/namespaces/default/serviceaccounts/assent-admin/token --json '{"spec": {}}' | jq -r .status.token >account/token
+# pod NAME REVISION READY
+pod() {
+    api $pods/"assent-$1-0" -X DELETE >/dev/null 2>&1
+    api $pods --json "{\"metadata\": {\"name\": \"assent-$1-0\", \"labels\": {\"controller-revision-hash\": \"$2\"}},
+        \"spec\": {\"containers\": [{\"name\": \"assent\", \"image\": \"assent\"}]}}" >/dev/null
+    patch $pods/"assent-$1-0/status" "{\"status\": {\"conditions\": [{\"type\": \"Ready\", \"status\": \"$3\"},
+        {\"type\": \"PodScheduled\", \"status\": \"True\"}]}}"
+}
+restarted() { admin_pod "$line" 2>/dev/null | sed -n 's/^restarting the outdated pod assent-//p'; }
+for each in ledger ledger-2 ledger-3; do patch $sets/assent-$each/status '{"status": {"updateRevision": "new"}}' && pod $each old True; done
+is 'the admin pod restarts one of them' "$(restarted)" ledger-3-0
+is '... and waits while it is missing' "$(restarted)" ''
+pod ledger-3 new False
+is '... or not ready' "$(restarted)" ''
+pod ledger-3 broken False
+is '... but replaces it after a correction' "$(restarted)" ledger-3-0
+pod ledger-3 new True
+is 'the next standby follows' "$(restarted)" ledger-2-0
+pod ledger-2 new True
+is '... and then the last pod' "$(restarted)" ledger-0
+pod ledger new True
+is 'current pods are left alone' "$(restarted)" ''
 finish
