@@ -156,7 +156,7 @@ func (c *routedConn) ExecContext(ctx context.Context, query string, args []drive
 }
 
 func (c *routedConn) QueryContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Rows, error) {
-	return send(ctx, c, query, args, queryInBlock, func(args []driver.NamedValue) (driver.Rows, error) {
+	return send(ctx, c, query, args, c.queryInBlock, func(args []driver.NamedValue) (driver.Rows, error) {
 		return c.lease.server.QueryContext(ctx, query, args)
 	})
 }

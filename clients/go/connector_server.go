@@ -28,7 +28,7 @@ func (s serverConnector) Connect(ctx context.Context) (driver.Conn, error) {
 		_ = conn.Close()
 		return nil, invalid("the driver's %T lacks methods with a context; use pgx, lib/pq or go-sql-driver/mysql", conn)
 	}
-	return &serverConn{contextConn: modern}, nil
+	return &serverConn{contextConn: modern, types: sync.OnceValue(func() *typeMap { return typeMapOf(conn) })}, nil
 }
 
 // serverConn is a driver's connection.
@@ -37,6 +37,7 @@ type serverConn struct {
 	opener    *lease      // the first lease that has had it, with which it ages
 	isRetired atomic.Bool // It must not be used again.
 	kill      string      // the statement that ends its session, once it has had an XA branch
+	types     func() *typeMap
 
 	mutex     sync.Mutex
 	abandoned []driver.Stmt // The application has closed these statements while another lease had the connection.

@@ -75,14 +75,14 @@ func (s *routedStmt) execInBlock(ctx context.Context, tx *sql.Tx, query string, 
 // queryInBlock prepares the statement in MariaDB and MySQL, which otherwise return some values with fewer digits.
 func (s *routedStmt) queryInBlock(ctx context.Context, tx *sql.Tx, query string, args []any) (driver.Rows, error) {
 	if !s.conn.session.route.xa {
-		return queryInBlock(ctx, tx, query, args)
+		return s.conn.queryInBlock(ctx, tx, query, args)
 	}
 	stmt, err := tx.PrepareContext(ctx, query)
 	if err != nil {
 		return nil, err
 	}
 	defer stmt.Close()
-	return buffer(ctx, func(ctx context.Context) (*sql.Rows, error) { return stmt.QueryContext(ctx, args...) })
+	return s.conn.buffer(ctx, func(ctx context.Context) (*sql.Rows, error) { return stmt.QueryContext(ctx, args...) })
 }
 
 func (s *routedStmt) QueryContext(ctx context.Context, args []driver.NamedValue) (driver.Rows, error) {

@@ -19,13 +19,15 @@ type bufferedRows struct {
 	resultSet
 	later []resultSet
 	err   error // It follows the last row.
+	types *typeMap
+	row   []any // the current one
 }
 
-func queryInBlock(ctx context.Context, tx *sql.Tx, query string, args []any) (driver.Rows, error) {
-	return buffer(ctx, func(ctx context.Context) (*sql.Rows, error) { return tx.QueryContext(ctx, query, args...) })
+func (c *routedConn) queryInBlock(ctx context.Context, tx *sql.Tx, query string, args []any) (driver.Rows, error) {
+	return c.buffer(ctx, func(ctx context.Context) (*sql.Rows, error) { return tx.QueryContext(ctx, query, args...) })
 }
 
-func buffer(ctx context.Context, query func(context.Context) (*sql.Rows, error)) (driver.Rows, error) {
+func (c *routedConn) buffer(ctx context.Context, query func(context.Context) (*sql.Rows, error)) (driver.Rows, error) {
 	rows, err := passingPanics(ctx, query)
 	if err != nil {
 		return nil, err
@@ -50,7 +52,7 @@ func buffer(ctx context.Context, query func(context.Context) (*sql.Rows, error))
 		}
 		sets = append(sets, set)
 	}
-	return &bufferedRows{sets[0], sets[1:], rows.Err()}, nil
+	return &bufferedRows{resultSet: sets[0], later: sets[1:], err: rows.Err(), types: c.session.route.server.types()}, nil
 }
 
 func (b *bufferedRows) Columns() (names []string) {
@@ -60,16 +62,23 @@ func (b *bufferedRows) Columns() (names []string) {
 	return names
 }
 
-func (b *bufferedRows) Next(values []driver.Value) error {
+func (b *bufferedRows) NextRow() error {
 	if len(b.rows) == 0 && len(b.later) == 0 && b.err != nil {
 		return b.err
 	} else if len(b.rows) == 0 {
 		return io.EOF
 	}
-	for i, value := range b.rows[0] {
+	b.row, b.rows = b.rows[0], b.rows[1:]
+	return nil
+}
+
+func (b *bufferedRows) Next(values []driver.Value) error {
+	if err := b.NextRow(); err != nil {
+		return err
+	}
+	for i, value := range b.row {
 		values[i] = value
 	}
-	b.rows = b.rows[1:]
 	return nil
 }
 

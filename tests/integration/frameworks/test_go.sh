@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Tests the Go modules, their example and their guide against PostgreSQL, MariaDB and MySQL. The modules are
-# packaged and installed outside the checkout. Each top-level test in go/ is one check.
+# packaged and installed outside the checkout. Each top-level test in go/ is one check. TOOLCHAIN=go1.27.3 takes
+# that version of Go from the module proxy.
 # Needs: Go 1.25 or later, git, the database servers, and the Go module proxy.
 # shellcheck disable=SC1091,SC2119,SC2154 # The sourced files set variables.
 . "$(dirname "$0")/../lib.sh"
@@ -13,7 +14,7 @@
 MODULE=assent.example/assent
 CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/assent/go
 export GOMODCACHE=$CACHE/modules GOCACHE=$CACHE/build GOFLAGS='-mod=mod -modcacherw -trimpath -buildvcs=false' \
-    GOTOOLCHAIN=local GOWORK=off CGO_ENABLED=0
+    GOTOOLCHAIN=${TOOLCHAIN:-local} GOWORK=off CGO_ENABLED=0
 
 ok 'Go 1.25 or later is installed' packaging/current-go || finish
 PATH=$(packaging/current-go):$PATH
@@ -55,7 +56,7 @@ mkdir "$WORK/from-git"
 printf 'package main\n\nimport "%s"\n\nfunc main() { assent.Key("") }\n' $MODULE >"$WORK/from-git/main.go"
 install_from_git() (
     cd "$WORK/from-git" || exit
-    export GOMODCACHE=$WORK/from-git-modules GOPRIVATE=git.example GONOSUMDB=git.example GOPROXY=off
+    export GOMODCACHE=$WORK/from-git-modules GOPRIVATE=git.example GONOSUMDB=git.example GOPROXY=off GOTOOLCHAIN=local
     # Git rewrites every https URL of this host to a local path.
     export GIT_ALLOW_PROTOCOL=file:https GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0="url.file://$WORK/.insteadOf" \
         GIT_CONFIG_VALUE_0=https://git.example/

@@ -8,9 +8,11 @@ import (
 	"database/sql/driver"
 	"errors"
 	"fmt"
+	"go/build"
 	"log"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -290,4 +292,28 @@ func TestA_caller_that_hangs_up_at_the_commit_request_leaves_no_locks(t *testing
 		eventually(t, "nothing is prepared", nothingPrepared)
 		equal(t, a.state(id) == "all" || err != nil && a.state(id) == "none", true)
 	}
+}
+
+// Before Go 1.27, the scan fails in both places.
+func TestConnector_scans_arrays_and_json_in_a_block_as_it_does_outside(t *testing.T) {
+	withLibrary(t, "connector", func(t usage) {
+		if t.name != "ledger" {
+			return
+		}
+		scan := func(ctx context.Context) string {
+			var numbers, none []int32
+			var words []string
+			var object map[string]int
+			var uuid [16]byte
+			err := t.db.QueryRowContext(ctx, `SELECT ARRAY[1, 2], NULL::int[], ARRAY['a b', 'c,d'], '{"n": 3}'::jsonb,
+				'00000000-0000-0000-0000-000000000007'::uuid`).Scan(&numbers, &none, &words, &object, &uuid)
+			return fmt.Sprint(numbers, none == nil, words, object, uuid, err)
+		}
+		outside := scan(ctx)
+		equal(t.T, strings.HasSuffix(outside, "<nil>"), slices.Contains(build.Default.ReleaseTags, "go1.27"))
+		t.is(t.block(func(ctx context.Context) error {
+			equal(t.T, scan(ctx), outside)
+			return nil
+		}), nil)
+	})
 }
