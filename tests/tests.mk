@@ -56,7 +56,7 @@ $(BUILD)/tests/unit/participant/test_wait_graph: $(addprefix $(BUILD)/planted/pa
 TESTBED_OBJECTS := $(patsubst %,$(BUILD)/tests/sim/%.o,sim rig config oracle chosen majority/standbys net trace machine client \
                      databases/memory_log databases/server databases/testbed) \
                    $(patsubst %.c,$(BUILD)/planted/%.o,$(call files,participant/database/adapter,*.c))
-$(BUILD)/tests/unit/participant/test_pauses: $(TESTBED_OBJECTS)
+$(addprefix $(BUILD)/tests/unit/participant/,test_pauses test_successor): $(TESTBED_OBJECTS)
 # cmocka 2 deprecates assertions whose replacements cmocka 1 does not have.
 $(BUILD)/tests/%.o: ALL_CFLAGS += $(call pkg-cflags,cmocka) -Wno-deprecated-declarations
 # Optimizing the code of the unit tests takes longer than it saves. Without optimization, GCC takes a sanitizer's own
@@ -92,7 +92,7 @@ $(PROGRESS_SIM): $(call objects,$(wildcard tests/sim/progress/*.c)) $(filter-out
 # This simulator has the mutants that the seeds with databases must find. Only their files are compiled again.
 PLANTED_SIM := $(BUILD)/planted/sim
 PLANTED     := $(patsubst %.c,$(BUILD)/planted/%.o,$(call files,participant/database/adapter,*.c) \
-                 $(addprefix coordinator/core/,applied.c names.c acceptor.c recovery.c leader.c map/owners.c map/order.c map/wanted.c) \
+                 $(addprefix coordinator/core/,applied.c unconfirmed.c names.c acceptor.c recovery.c leader.c map/owners.c map/order.c map/wanted.c) \
                  $(addprefix clients/c/,group/combiner.c point/requester.c request/order.c) \
                  participant/core/point.c lib/cluster/verdict.c lib/protocol/sql/deadlock.c lib/base/mutant.c)
 PLANTED_OWN := tests/sim/mutant_choice.o tests/sim/databases/points.o tools/gateway/ids/machine.o tools/gateway/ids/inquiry.o

@@ -622,6 +622,10 @@ static void on_message(struct coordinator *c, const struct event *e, bool looked
         names_take_bound(c, e);
         return;
     }
+    if (m->type == MSG_UNCONFIRMED) {
+        unconfirmed_hear(c, e);
+        return;
+    }
     if (m->type == MSG_APPLIED) {
         applied_pass_on(c, e);
         return;
@@ -780,6 +784,7 @@ static void on_timer(struct coordinator *c, struct timer *timer)
         evict(c, EVICT_MAX);
         overdue_ask_participants(c);
         overdue_look(c);
+        unconfirmed_tell(c);
         admission_review(c);
         timer_set(&c->timers, &c->second, c->now_us + SECOND_US);
         break;

@@ -255,7 +255,7 @@ static bool is_removed(const struct coordinator *c, node_id node)
     return !c->is_participant[node];
 }
 
-static bool is_replaced(const struct coordinator *c, node_id node)
+bool names_is_replaced(const struct coordinator *c, node_id node)
 {
     return is_removed(c, node) || map_is_standby(c->maps.map, node);
 }
@@ -266,7 +266,7 @@ bool names_orphaned(const struct coordinator *c, const struct txn *t)
     if (MUTANT(NAMES_NOBODY_INQUIRES))
         return false;
     for (struct manifest_entry entry; manifest_next(&r, &entry);)
-        if (is_replaced(c, entry.node) && t->head.epoch <= c->maps.map->number &&
+        if (names_is_replaced(c, entry.node) && t->head.epoch <= c->maps.map->number &&
             participants_index(&t->participants, entry.node) >= 0)
             return true;
     return false;
@@ -401,7 +401,7 @@ struct map *names_plan(struct coordinator *c, struct node_set *close)
 {
     struct node_set *unfenced = &c->names.unfenced;
     for (node_id node = 1; node <= NODES_MAX && !node_set_empty(unfenced); node++)
-        if (!is_replaced(c, node) || !needs_fence(c, node))
+        if (!names_is_replaced(c, node) || !needs_fence(c, node))
             node_set_drop(unfenced, node);
     if (node_set_empty(unfenced))
         return NULL;
@@ -455,7 +455,7 @@ static enum name_fate fate_without_entry(struct coordinator *c, const struct eve
      * may have the commit. A client cannot know whether the owner will adopt a branch. */
     const bool own = e->from.node == name->node;
     const bool adoptable = sql_is_branch(&name->id) && !is_removed(c, name->node);
-    if ((!own && !is_replaced(c, name->node)) || (adoptable && e->from.node == 0) ||
+    if ((!own && !names_is_replaced(c, name->node)) || (adoptable && e->from.node == 0) ||
         ((own || adoptable) && c->maps.accepted != NULL))
         return NAME_OPEN;
     if (c->config.lease_ms == 0)

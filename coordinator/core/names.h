@@ -21,8 +21,10 @@ struct names {
     uint64_t gap_ms[NODES_MAX + 1];
     /* By node, a Unix time after which no name is missing whatever the gaps say, or 0 (N5). */
     uint64_t bound_ms[NODES_MAX + 1];
-    uint64_t misses; /* It counts the events that make a bound invalid. */
-    bool begun;      /* The log has the gap for all nodes. */
+    uint64_t misses;          /* It counts the events that make a bound invalid. */
+    uint64_t digest;          /* That of the last list of unconfirmed parts. */
+    struct node_set auditors; /* These owners have acknowledged that list. */
+    bool begun;               /* The log has the gap for all nodes. */
 };
 
 void names_init(struct coordinator *c);
@@ -39,6 +41,8 @@ void names_begin(struct coordinator *c);
 /* Call it before you emit FINISHED. */
 void names_finish(struct coordinator *c, const struct txn *t);
 void names_drop(struct txn *t);
+/* Returns whether the participant has been removed, or is a standby. */
+bool names_is_replaced(const struct coordinator *c, node_id node);
 /* Returns whether a database participant has voted for the transaction and has been replaced. */
 bool names_orphaned(const struct coordinator *c, const struct txn *t);
 

@@ -131,7 +131,7 @@ void overdue_ask_participants(struct coordinator *c)
             recovery_asked(c, t, true); /* It inquires in place of the removed participant. */
             continue;
         }
-        t->settled |= gone(c, t);
+        t->settled |= gone(c, t) & ~unconfirmed_awaited(c, t);
         for (int i = 0; i < t->participants.n; i++)
             if ((t->settled >> i & 1) == 0)
                 n += overdue_ask_settled(c, &t->head.txid, t->participants.id[i]);

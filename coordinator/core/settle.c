@@ -117,7 +117,7 @@ bool settle_gone(struct coordinator *c, struct txn *t)
     if (MUTANT(NEW_PARTICIPANT_IS_GONE))
         newer = false;
     for (int i = 0; !newer && i < t->participants.n && t->state == TXN_DECIDED; i++)
-        if (!c->is_participant[t->participants.id[i]])
+        if (!c->is_participant[t->participants.id[i]] && (unconfirmed_awaited(c, t) >> i & 1) == 0)
             settle_decided(c, t, t->participants.id[i]);
     return t->state != TXN_DECIDED;
 }

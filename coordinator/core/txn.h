@@ -138,6 +138,7 @@ struct txn {
     struct outcome outcome;
     bool decider;       /* repeats DECIDE until DECIDED */
     uint64_t settled;   /* mask of participants */
+    uint64_t audited;   /* The owners have audited the parts of these replaced participants. */
     uint64_t took_part; /* mask of coordinators that may hold a record */
     uint32_t repeats;
     uint64_t overdue_us; /* not finished by then: overdue.c */
@@ -349,6 +350,14 @@ bool rows_are_awaited(const struct coordinator *c, const struct txid *txid, stru
 void rows_take_vote(struct coordinator *c, const struct event *e);
 void rows_release(struct coordinator *c, struct held_answer *held);
 void rows_forget(struct coordinator *c);
+
+/* unconfirmed.c */
+/* Sends the list of unconfirmed parts to the owners that have yet to audit it, once a second. */
+void unconfirmed_tell(struct coordinator *c);
+/* Takes an owner's request for the list, or its acknowledgement. */
+void unconfirmed_hear(struct coordinator *c, const struct event *e);
+/* Returns the mask of the participants whose parts must not count as settled yet (N7). */
+uint64_t unconfirmed_awaited(const struct coordinator *c, const struct txn *t);
 
 /* applied.c */
 void applied_pass_on(struct coordinator *c, const struct event *e);

@@ -403,7 +403,6 @@
     X(QUIET_DESPITE_ROLLBACK, "a former owner reports that it is quiet during a rollback") \
     X(STANDBY_ROLLS_BACK, "a standby rolls back the branches of its aborted transactions") \
     X(UNUSED_NOT_AWAITED, "a new owner rolls back an unused branch before its timeout") \
-    X(OPEN_QUESTION_WAITS, "an open question about a listed orphan is repeated after ten scans") \
     X(TEMPORARY_ABORT_ROLLS_BACK, "an abort that the gateway repeats rolls the branches back") \
     X(BLOCK_GIVES_UP_LATE, "a gateway repeats a block until its request times out") \
     X(BLOCK_TOLD_LAST_REASON, "a block is told of the missing branch, not the first failure") \
@@ -422,6 +421,10 @@
     X(SUCCESSOR_SURVEYS_EARLY, "a successor trusts a survey from before it has joined") \
     X(SUCCESSOR_VOTES_EARLY, "a successor votes before it has finished the inherited commits") \
     X(SUCCESSOR_GRANTS_POINT, "a point is granted while an inherited commit is prepared") \
+    X(AUDIT_NOT_REPORTED, "a new owner is silent about a part that was finished by hand") \
+    X(AUDIT_NOT_AWAITED, "a removed participant's part is settled before it has been audited") \
+    X(AUDIT_JUDGES_PREPARED, "a part that is still prepared counts as rolled back") \
+    X(AUDIT_IGNORES_REPEATS, "a branch that another transaction has committed is reported") \
     X(SUCCESSOR_WITHOUT_ID_ROW, "an inherited branch commits without evidence of its id") \
     X(SUCCESSOR_COMMITS_REUSED, "a second branch with the name of a committed one is committed")
 
@@ -519,6 +522,15 @@
     X(DRAIN_NEEDS_NO_QUIET, "a drain ends between two blocks") \
     X(DRAIN_AWAITS_SCAN, "a drain begins only with the next regular scan")
 
+/* test_successor must find these. */
+#define SUCCESSOR_MUTANT_MAP(X) \
+    X(AUDIT_ANSWERS_EARLY, "a new owner confirms a part before it has audited it") \
+    X(AUDIT_TRUSTS_BRANCH_ROW, "the row that precedes a branch's commit is taken for that commit") \
+    X(AUDIT_KEEPS_ID_ROW, "the row of an id outlives the rollback of its part") \
+    X(AUDIT_IGNORES_PRUNING, "a part whose row has been deleted counts as rolled back") \
+    X(OPEN_QUESTION_WAITS, "an open question about a listed orphan is repeated after ten scans") \
+    X(OVERDUE_BRANCH_WAITS, "a restart begins the timeout of an abandoned branch again")
+
 /* test_block_outage must find these. */
 #define OUTAGE_MUTANT_MAP(X) \
     X(OUTAGE_KEEPS_BLOCK_WAITING, "a block keeps its locks although nothing can commit") \
@@ -596,7 +608,8 @@ enum mutant {
     DATABASE_SEED_MUTANT_MAP(MUTANT_ENUM) TXID_MUTANT_MAP(MUTANT_ENUM)
         OVERLOAD_MUTANT_MAP(MUTANT_ENUM) POOL_MUTANT_MAP(MUTANT_ENUM) RELAY_MUTANT_MAP(MUTANT_ENUM)
             OWNERSHIP_MUTANT_MAP(MUTANT_ENUM) OUTAGE_MUTANT_MAP(MUTANT_ENUM)
-                PAUSE_MUTANT_MAP(MUTANT_ENUM) WAIT_MUTANT_MAP(MUTANT_ENUM)
+                PAUSE_MUTANT_MAP(MUTANT_ENUM) SUCCESSOR_MUTANT_MAP(MUTANT_ENUM)
+                    WAIT_MUTANT_MAP(MUTANT_ENUM)
 #undef MUTANT_ENUM
 };
 

@@ -73,9 +73,9 @@ size_t msg_size(enum msg_type type)
         PARTS(COLLECT, COLLECTED, members);
         PARTS(SECURE, SECURED, members);
         PART(MARK, members);
-        PART(ROLLED_BACK, members);
-        PART(READMIT, members);
+        PARTS(ROLLED_BACK, READMIT, members);
         PARTS(CANDIDATE, APPLIED, members);
+        PART(UNCONFIRMED, members);
         PART(NAME_BOUND, ping);
         PART(ACCEPT_LOSS, doubt_ask);
         PART(CONTEXT, members);
@@ -166,6 +166,7 @@ static void replicas_free(struct msg *m)
     case MSG_READMIT:
     case MSG_CANDIDATE:
     case MSG_APPLIED:
+    case MSG_UNCONFIRMED:
     case MSG_CONTEXT:
         blob_unref(m->members.body);
         break;
@@ -335,7 +336,7 @@ uint32_t msg_needs(enum msg_type type)
         return UNDERSTANDS_STANDBYS;
     if (type == MSG_RELAY)
         return UNDERSTANDS_RELAYS;
-    if (type == MSG_APPLIED)
+    if (type == MSG_APPLIED || type == MSG_UNCONFIRMED)
         return UNDERSTANDS_ORDER;
     if (msg_is_of_roll(type))
         return UNDERSTANDS_ROLLS;
@@ -455,6 +456,7 @@ bool msg_has_head(enum msg_type type)
     case MSG_READMIT:
     case MSG_CANDIDATE:
     case MSG_APPLIED:
+    case MSG_UNCONFIRMED:
         return false;
     default:
         return true;

@@ -44,7 +44,7 @@ const char *role_name(enum role role);
 #define UNDERSTANDS_DRAINS      (1u << 21) /* the setting `drained` */
 #define UNDERSTANDS_RELAYS      (1u << 22) /* RELAY */
 #define UNDERSTANDS_ADOPTION    (1u << 23) /* owners that vote for a former owner's branches */
-#define UNDERSTANDS_ORDER       (1u << 24) /* APPLIED */
+#define UNDERSTANDS_ORDER       (1u << 24) /* APPLIED and UNCONFIRMED */
 #define UNDERSTANDS_ALL                                                                            \
     (UNDERSTANDS_CALL_RIGHTS | UNDERSTANDS_MAPS | UNDERSTANDS_FEED | UNDERSTANDS_FOLLOWERS |       \
      UNDERSTANDS_MERGE | UNDERSTANDS_FEED_OLD | UNDERSTANDS_DOUBTS | UNDERSTANDS_ROLLS |           \

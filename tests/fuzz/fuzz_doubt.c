@@ -4,6 +4,7 @@
 
 #include "lib/protocol/evidence.h"
 #include "lib/protocol/sql/applied.h"
+#include "lib/protocol/sql/unconfirmed.h"
 #include "lib/protocol/sql/candidate.h"
 #include "lib/protocol/sql/manifest.h"
 
@@ -57,6 +58,10 @@ static void read_candidates(struct bytes input)
         msg_unref(candidate_report_msg(&report));
     if (applied_decode(input, &applied))
         msg_unref(applied_msg(&applied));
+    struct reader list = reader_of(input);
+    for (struct unconfirmed_part part; unconfirmed_next(&list, &part);)
+        if (part.participants.n > PARTICIPANTS_MAX)
+            abort();
     map_candidates_read(&r, m);
     EACH_CANDIDATE (each, m)
         if (!r.bad && map_is_standby(m, each->node) != (each->term == 0))

@@ -184,6 +184,7 @@ static const char *majority_difference(const struct msg *a, const struct msg *b)
     case MSG_READMIT:
     case MSG_CANDIDATE:
     case MSG_APPLIED:
+    case MSG_UNCONFIRMED:
     case MSG_CONTEXT:
         SAME_BLOB(members.body);
         break;

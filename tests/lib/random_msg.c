@@ -470,6 +470,7 @@ static void fill_rest(struct prng *p, struct msg *m)
     case MSG_READMIT:
     case MSG_CANDIDATE:
     case MSG_APPLIED:
+    case MSG_UNCONFIRMED:
     case MSG_CONTEXT:
         m->members.body = blob(p);
         break;

@@ -26,6 +26,11 @@ THREADED = [
 # The numbers of simulator seeds. The first test has fewer, because `make test` runs it.
 ALL_SEEDS, ALL_SANITIZED_SEEDS = 2000, 150
 FIRST_SEEDS, SEEDS_PER_TEST = 50, 200
+# The oldest and the newest supported releases that Debian and conda-forge provide.
+SERVER_RELEASES = {
+    "oldest": "POSTGRESQL=14.3 MARIADB=bullseye MYSQL=8.0.29",
+    "newest": "POSTGRESQL=18 MARIADB=sid MYSQL=9.6.0",
+}
 # The tests of `make test-databases`: a name, a script in tests/integration, and its settings.
 DATABASE_SUITE = [
     ("servers", "database/sql_servers", ""),
@@ -33,9 +38,12 @@ DATABASE_SUITE = [
     *((f"group_crash-{part}", "database/test_group_crash", f"STRIDE=3 SAMPLE={part}") for part in range(3)),
     ("group_branches", "database/test_group_branches", "ROUNDS=30"),
     ("handover", "database/test_sql_handover", "HANDOVERS=10000"),
-    ("other_versions", "database/test_sql_kinds", "POSTGRESQL=18 MYSQL=8.0.29"),
+    *((f"{age}_{script.stem.removeprefix('test_')}", f"database/{script.stem}", releases)
+      for age, releases in SERVER_RELEASES.items()
+      for script in sorted(Path("tests/integration/database").glob("test_*.sh"))),
     *((f"lts_{name}", f"database/test_sql_{name}", "MARIADB=trixie MYSQL=8.4 PRIVILEGES=least")
       for name in ("kinds", "standby")),
+    ("go_newest", "frameworks/test_go", "TOOLCHAIN=go1.27.3"),
     ("nodejs_oldest", "frameworks/test_nodejs", "OLDEST=1 PROGRAMS=100"),
     *((name, "frameworks/test_libraries", f"LIBRARIES={name} STRIDE=1")
       for name in ["prisma", "drizzle", "kysely", "gorm", "sqlx", "ent"]),

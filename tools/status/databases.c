@@ -10,8 +10,11 @@ static const char *obstacle_of(const struct node_state *standby)
                                              : "it does not have the current cluster map";
 }
 
-static const char *kind_of(const struct cluster_database *database)
+/* Applications often use mysql:// for MariaDB, so the URL counts only without an answer. */
+static const char *kind_of(const struct cluster_database *database, const struct node_state *owner)
 {
+    if (owner->database_product != NULL)
+        return owner->database_product;
     if (database->dialect == SQL_POSTGRESQL)
         return "PostgreSQL";
     return memmem(database->url, strcspn(database->url, "+/"), "mysql", strlen("mysql")) != NULL
@@ -26,9 +29,10 @@ bool database_state_of(const struct cluster_state *state, node_id owner, struct 
     if (entry == NULL || !cluster_has_database(entry) ||
         view_owner(state->view, cluster_node_named(c, cluster_database_name(entry))) != entry)
         return false;
-    *out = (struct database_state){.name = cluster_database_name(entry),
-                                   .kind = kind_of(&entry->database),
-                                   .owner = cluster_state_node(state, owner)};
+    *out =
+        (struct database_state){.name = cluster_database_name(entry),
+                                .kind = kind_of(&entry->database, cluster_state_node(state, owner)),
+                                .owner = cluster_state_node(state, owner)};
     out->drained = cluster_node_named(c, out->name)->database.drained;
     for (int i = 0; i < c->nodes; i++) {
         if (&c->node[i] == entry || strcmp(cluster_database_name(&c->node[i]), out->name) != 0)

@@ -9,7 +9,7 @@
 /* The pointers and strings live as long as the cluster's state. */
 struct database_state {
     const char *name;
-    const char *kind; /* "PostgreSQL", "MariaDB" or "MySQL", according to its URL. */
+    const char *kind; /* "PostgreSQL", "MariaDB" or "MySQL". */
     const struct node_state *owner;
     bool drained; /* Its server may then be stopped on purpose. */
     int standbys, ready;

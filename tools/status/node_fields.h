@@ -111,6 +111,7 @@
     X(abandoned_writes)                                                                            \
     X(change_refused)                                                                              \
     X(coordinator_addresses)                                                                       \
+    X(database_product)                                                                            \
     X(database_waits_obstacle)                                                                     \
     X(first_placement)                                                                             \
     X(in_doubt_oldest)                                                                             \

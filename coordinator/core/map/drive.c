@@ -390,7 +390,7 @@ static bool complete(struct coordinator *c)
     if (lacking == 0)
         return true;
     /* The ballot is making progress, so the new question gets its own time for an answer. */
-    if (d->until_us < c->now_us + PHASE_US && !MUTANT(BALLOT_EXPIRES_IN_PROGRESS))
+    if (!MUTANT(BALLOT_EXPIRES_IN_PROGRESS) && d->until_us < c->now_us + PHASE_US)
         d->until_us = c->now_us + PHASE_US;
     struct map_named *named = xcalloc(HASH_COUNT(d->gathered), sizeof *named);
     HASH_ITER (hh, d->gathered, g, next)

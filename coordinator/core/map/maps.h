@@ -172,7 +172,7 @@ struct maps {
     struct node_set lack_calls;    /* or not the rights `call` and `no-call` */
     struct node_set lack_standbys; /* or no standbys of databases */
     struct node_set lack_drains;   /* or no setting `drained` */
-    struct node_set lack_order;    /* or no APPLIED */
+    struct node_set lack_order;    /* or no APPLIED and UNCONFIRMED */
     struct node_set knows_deltas;
     /* Nothing changes in this map while all in `calm_with` are heard; 0: none. */
     uint32_t calm_map;

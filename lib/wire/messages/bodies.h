@@ -100,6 +100,7 @@ static inline uint64_t u64_unpack(struct unpack *u, const char *field)
     X(READMIT, members)                                                                            \
     X(ACCEPT_LOSS, doubt_ask)                                                                      \
     X(CANDIDATE, members)                                                                          \
+    X(UNCONFIRMED, members)                                                                        \
     X(APPLIED, members)                                                                            \
     X(NAME_BOUND, ping)                                                                            \
     X(CONTEXT, members)                                                                            \

@@ -18,6 +18,7 @@
 #include "participant/database/adapter/queues/slot_queue.h"
 #include "participant/database/adapter/queues/vote_barrier.h"
 #include "participant/database/adapter/queues/voting.h"
+#include "participant/database/adapter/recovery/audit.h"
 #include "participant/database/adapter/recovery/drain.h"
 #include "participant/database/adapter/recovery/name_query.h"
 #include "participant/database/adapter/recovery/orphans.h"
@@ -164,7 +165,11 @@ static bool on_message(struct adapter *a, const struct event *e)
         if (e->msg->decide.outcome.kind == OUTCOME_ABORTED)
             first_phase_aborted(a, &e->msg->head.txid, e->msg->decide.outcome.reason);
         return false;
+    case MSG_UNCONFIRMED:
+        audit_hear_list(a, e);
+        return true;
     case MSG_DOUBTS:
+        audit_hear_name(a, e);
         if (orphans_hear(a, e))
             successor_review(a);
         return true;
@@ -310,6 +315,7 @@ static bool on_event(struct adapter *a, const struct event *e)
     case EVENT_PEER_UP:
         name_query_peer_up(a, &e->peer);
         commit_order_peer_up(a, &e->peer);
+        audit_peer_up(a, &e->peer);
         return false;
     case EVENT_PEER_CLOCK:
         idempotency_hear_clock(a, e->peer.clock_ahead_ms);

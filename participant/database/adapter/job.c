@@ -288,6 +288,26 @@ struct blob *job_results(const struct job *job, bool restamped)
     return results;
 }
 
+uint32_t job_add_witness(struct job *job, const struct witness *w)
+{
+    struct scan_job *scan = job_scan(job);
+    scan->witness = xrealloc(scan->witness, (scan->witnesses + 1) * sizeof *w);
+    scan->witness[scan->witnesses] = *w;
+    return scan->witnesses++;
+}
+
+void witness_numbered(struct witness *w, bool is_on_timeline, const char *status)
+{
+    w->is_on_timeline = is_on_timeline;
+    w->numbered = status == NULL                     ? FATE_UNKNOWN
+                  : strcmp(status, "committed") == 0 ? FATE_COMMITTED
+                  : strcmp(status, "aborted") == 0   ? FATE_ROLLED_BACK
+                                                     : FATE_UNKNOWN;
+    witness_found(w, is_on_timeline && (status == NULL || w->numbered == FATE_COMMITTED)
+                         ? w->proof.text
+                         : "");
+}
+
 void witness_found(struct witness *w, const char *key)
 {
     snprintf(w->survivor.text, sizeof w->survivor.text, "%s", key);

@@ -56,7 +56,7 @@ struct finish_job {
 
 #define JOB_UNLEASED "every connection to the database is newer than the participant's last lease"
 
-/* A commit that the server has confirmed, and that it must therefore still have. */
+/* A commit that the server should have, and whose proof a scan therefore looks for. */
 struct witness {
     struct proof proof;
     struct txid txid;
@@ -65,10 +65,15 @@ struct witness {
     uint64_t connection;         /* It is 0 if the commit dates from before this start. */
     uint64_t sent, confirmed;    /* These count the confirmations, and so order the commits. */
     struct journal_key survivor; /* The last key up to the proof that the scan has found. */
+    enum fate numbered;          /* The fate of the transaction that has the proof's id now. */
+    bool is_on_timeline;         /* The id dates from the server's present timeline. */
 };
 
 /* Takes the last key of the journal up to the witness's own, or "" if there is none. */
 void witness_found(struct witness *w, const char *key);
+/* Takes the result of pg_xact_status() for its id: "" if the server has not reached the id, and
+ * NULL if it has forgotten the id. */
+void witness_numbered(struct witness *w, bool is_on_timeline, const char *status);
 
 /* One page of the rows of ids, from which a scan deletes those that have expired. */
 struct id_page {
@@ -127,6 +132,7 @@ struct found {
  * same server, so they share its connection. Each is skipped if its member is zero. */
 struct scan_job {
     struct journal_key prune_before; /* The participant's earlier rows are deleted. */
+    struct sql_id_row refuted; /* This row is deleted, because its part has been rolled back. */
     struct id_page page;
     struct session_work sessions;
     struct server_room room;
@@ -136,6 +142,8 @@ struct scan_job {
     bool urgent;    /* Transactions wait for it, so it leaves out what a later scan can do. */
     bool abandoned; /* A later scan has replaced it, so its results count for nothing. */
 
+    const char
+        *product;    /* This constant names the server where one driver has several, or is NULL. */
     uint32_t listed; /* The number of prepared transactions in the server. */
     struct found *found;
     struct writer problems, notices; /* See job_problem() and job_notice(). */
@@ -265,6 +273,8 @@ bool job_column(struct job *job, const char *name, enum sql_column type);
 bool job_value(struct job *job, assent_type type, struct bytes data);
 void job_statement_done(struct job *job, uint64_t count);
 
+/* Appends a copy of the witness to a scan, and returns its index. */
+uint32_t job_add_witness(struct job *job, const struct witness *w);
 void job_found(struct job *job, struct bytes name, bool here);
 /* Adds a wait to a sample. `row` has texts that may be empty: the two session numbers, any text
  * that identifies the wait, the name of a prepared holder, and the description. A prepared

@@ -1,29 +1,44 @@
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "participant/database/mariadb/session.h"
 
 #define DELETED_AT_ONCE 500u
+#define CHECKED_AT_ONCE 200u
 
 /* The server's default level could show the rows of prepared transactions. */
-void maria_check_witness(struct mariadb *m, struct job *job, struct witness *w)
+static void check_witnesses(struct mariadb *m, struct job *job, struct witness *w, uint32_t n)
 {
     struct job aside = {0};
+    struct writer columns = {0};
     MYSQL_RES *rows = NULL;
-    if (maria_command(m,
-                      "SET TRANSACTION ISOLATION LEVEL READ COMMITTED; SELECT entry FROM %s WHERE "
-                      "entry > '%.*s' AND entry <= '%s' ORDER BY entry DESC LIMIT 1",
-                      m->c.setup->journal.text, (int)strlen(job->name.text), w->proof.text,
-                      w->proof.text))
+    for (uint32_t i = 0; i < n; i++)
+        writer_format(&columns,
+                      ", (SELECT entry FROM %s WHERE entry > '%.*s' AND entry <= '%s' ORDER BY "
+                      "entry DESC LIMIT 1)",
+                      m->c.setup->journal.text, (int)strlen(job->name.text), w[i].proof.text,
+                      w[i].proof.text);
+    if (maria_command(m, "SET TRANSACTION ISOLATION LEVEL READ COMMITTED; SELECT 0%.*s",
+                      (int)columns.len, (const char *)columns.data))
         rows = maria_next_rows(m, &aside);
     else
         maria_fail(m, &aside, false);
     m->c.broken |= rows == NULL; /* The isolation level may still be pending. */
     MYSQL_ROW row = rows == NULL ? NULL : mysql_fetch_row(rows);
-    if (rows != NULL)
-        witness_found(w, row == NULL ? "" : row[0]);
-    else if (aside.status != ASSENT_SQL_FAILED) /* An inspection reports an unusable journal. */
+    for (uint32_t i = 0; i < n && row != NULL; i++)
+        witness_found(&w[i], row[1 + i] == NULL ? "" : row[1 + i]);
+    if (rows == NULL &&
+        aside.status != ASSENT_SQL_FAILED) /* An inspection reports an unusable journal. */
         job_fail_like(job, 0, &aside);
     mysql_free_result(rows);
+    writer_free(&columns);
+}
+
+void maria_check_witnesses(struct mariadb *m, struct job *job)
+{
+    struct scan_job *scan = job_scan(job);
+    for (uint32_t i = 0; i < scan->witnesses && !m->c.broken; i += CHECKED_AT_ONCE)
+        check_witnesses(m, job, &scan->witness[i], MIN(scan->witnesses - i, CHECKED_AT_ONCE));
 }
 
 /* With a limit, or it would wait for the row behind the range, which may be prepared. What fails is
@@ -79,9 +94,18 @@ static void sweep_ids(struct mariadb *m, struct id_page *page)
     mysql_free_result(rows);
 }
 
+void maria_refute(struct mariadb *m, struct job *job, const struct sql_id_row *row)
+{
+    if (job->status == ASSENT_OK && *row->entry != '\0' &&
+        !maria_command(m, "DELETE FROM %s WHERE entry = '%s'", m->c.setup->journal.text,
+                       row->entry))
+        maria_fail(m, job, false);
+}
+
 void maria_sweep(struct mariadb *m, struct job *job)
 {
     struct scan_job *scan = job_scan(job);
+    maria_refute(m, job, &scan->refuted);
     if (*scan->prune_before.text != '\0')
         sweep_commits(m, job);
     if (scan->page.limit > 0)

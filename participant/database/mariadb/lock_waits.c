@@ -16,7 +16,7 @@
 #define NO_WAITS "(SELECT NULL holder) l ON FALSE"
 
 /* The last part is the row about this session. InnoDB refreshes its tables only if nobody has read
- * them for 100 ms, so they are current only if they show a query with the sample's random number. */
+ * them for 100 ms, so they are current only if they show a query with this random number. */
 #define WAITS_QUERY                                                                                \
     "SELECT /* %" PRIu64 " */ * FROM (SELECT w.trx_mysql_thread_id waiter, h.trx_mysql_thread_id " \
     "holder, CONCAT_WS(' ', w.trx_requested_lock_id, w.trx_wait_started, h.trx_id, "               \

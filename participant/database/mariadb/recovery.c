@@ -41,11 +41,8 @@ void maria_find_fate(struct mariadb *m, struct job *job)
         maria_number(maria_query(m, job, "SELECT 1 FROM %s WHERE entry = '%s' LOCK IN SHARE MODE",
                                  m->c.setup->journal.text, job->proof.text)) != 0;
     job_finish(job)->fate = has_row ? FATE_COMMITTED : FATE_ROLLED_BACK;
-    /* An attempt that preceded the rollback may have written the row of the id. */
-    const char *id_row = job_finish(job)->row.entry;
-    if (!has_row && job->status == ASSENT_OK && *id_row != '\0' &&
-        !maria_command(m, "DELETE FROM %s WHERE entry = '%s'", m->c.setup->journal.text, id_row))
-        maria_fail(m, job, false);
+    if (!has_row)
+        maria_refute(m, job, &job_finish(job)->row);
 }
 
 /* In a session, max_user_connections is the limit of its own account. */
@@ -76,9 +73,10 @@ static void find_room(struct mariadb *m, struct job *job)
 void maria_scan(struct connection *c, struct job *job)
 {
     struct scan_job *scan = job_scan(job);
+    scan->product = maria_of(c)->is_mysql ? "MySQL" : "MariaDB";
     list_prepared(maria_of(c), job);
-    for (uint32_t i = 0; i < scan->witnesses && job->status == ASSENT_OK; i++)
-        maria_check_witness(maria_of(c), job, &scan->witness[i]);
+    if (job->status == ASSENT_OK)
+        maria_check_witnesses(maria_of(c), job);
     if (scan->room.wanted && job->status == ASSENT_OK)
         find_room(maria_of(c), job);
     if (job->status == ASSENT_OK)

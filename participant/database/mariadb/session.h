@@ -144,7 +144,9 @@ void maria_discard(struct connection *c, struct job *job);
 void maria_lock_waits(struct connection *c, struct job *job);
 
 /* journal.c */
-void maria_check_witness(struct mariadb *m, struct job *job, struct witness *w);
+/* Deletes the row of an id, unless it is empty. It may have preceded a commit that has failed. */
+void maria_refute(struct mariadb *m, struct job *job, const struct sql_id_row *row);
+void maria_check_witnesses(struct mariadb *m, struct job *job);
 void maria_sweep(struct mariadb *m, struct job *job);
 
 /* replay.c */

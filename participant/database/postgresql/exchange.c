@@ -398,6 +398,8 @@ void pg_settle(struct connection *c, struct job *job)
         if (job->kind == JOB_COMMIT && job_finish(job)->fate == FATE_COMMITTED && job->branch &&
             job->journaled)
             pg_record_late(pg, job);
+        if (job_finish(job)->fate == FATE_ROLLED_BACK)
+            pg_refute(pg, job, &job_finish(job)->row);
         return;
     }
     if (pg_rows(pg, job, "ROLLBACK", NULL) < 0) {

@@ -55,6 +55,14 @@ void pg_record_late(struct postgresql *pg, struct job *commit)
     pg_recorded(commit);
 }
 
+void pg_refute(struct postgresql *pg, struct job *job, const struct sql_id_row *row)
+{
+    char text[QUERY_BYTES];
+    snprintf(text, sizeof text, "DELETE FROM %s WHERE entry = $1", pg->c.setup->journal.text);
+    if (job->journaled && *row->entry != '\0')
+        PQclear(pg_query_journal(pg, job, text, row->entry));
+}
+
 PGresult *pg_query_journal(struct postgresql *pg, struct job *job, const char *text,
                            const char *parameter)
 {
@@ -67,22 +75,49 @@ PGresult *pg_query_journal(struct postgresql *pg, struct job *job, const char *t
     return result;
 }
 
-/* The server forgets the status of very old transactions. */
-void pg_check_witness(struct postgresql *pg, struct job *job, struct witness *w)
+/* The query returns one row for each element of $1, which has the proofs of one kind. */
+static void check_witnesses(struct postgresql *pg, struct job *job, enum proof_kind kind,
+                            const char *query)
+{
+    struct scan_job *scan = job_scan(job);
+    struct writer proofs = {0};
+    for (const struct witness *w = scan->witness; w < scan->witness + scan->witnesses; w++)
+        if (w->proof.kind == kind)
+            writer_format(&proofs, "%c%s", proofs.len == 0 ? '{' : ',', w->proof.text);
+    if (proofs.len == 0)
+        return;
+    writer_raw(&proofs, "}", sizeof "}");
+    PGresult *found = pg_query_journal(pg, job, query, (const char *)proofs.data);
+    struct witness *w = scan->witness;
+    for (int row = 0; row < PQntuples(found); row++, w++) {
+        while (w->proof.kind != kind)
+            w++;
+        if (kind == PROOF_JOURNAL_ROW)
+            witness_found(w, PQgetvalue(found, row, 0));
+        else
+            witness_numbered(w, *PQgetvalue(found, row, 0) == 't',
+                             PQgetisnull(found, row, 1) ? NULL : PQgetvalue(found, row, 1));
+    }
+    PQclear(found);
+    writer_free(&proofs);
+}
+
+void pg_check_witnesses(struct postgresql *pg, struct job *job)
 {
     static const char by_number[] =
-        "SELECT CASE WHEN split_part($1, '/', 2) <> " PG_TIMELINE " OR x >= "
-        "pg_snapshot_xmax(pg_current_snapshot()) THEN '' WHEN pg_xact_status(x) <> 'committed' "
-        "THEN '' ELSE $1 END FROM CAST(split_part($1, '/', 1) AS xid8) x";
+        "SELECT split_part(proof, '/', 2) = " PG_TIMELINE ", CASE WHEN x >= "
+        "pg_snapshot_xmax(pg_current_snapshot()) THEN '' ELSE pg_xact_status(x) END FROM "
+        "unnest($1::text[]) WITH ORDINALITY p (proof, n), CAST(split_part(proof, '/', 1) AS xid8) "
+        "x "
+        "ORDER BY n";
     char by_journal[QUERY_BYTES];
     snprintf(by_journal, sizeof by_journal,
-             "SELECT max(entry) FROM %s WHERE entry > '%.*s' AND entry <= $1",
-             pg->c.setup->journal.text, (int)strlen(job->name.text), w->proof.text);
-    PGresult *found = pg_query_journal(
-        pg, job, w->proof.kind == PROOF_JOURNAL_ROW ? by_journal : by_number, w->proof.text);
-    if (found != NULL)
-        witness_found(w, PQgetvalue(found, 0, 0));
-    PQclear(found);
+             "SELECT (SELECT max(entry) FROM %s WHERE entry > left(proof, %d) AND entry <= proof) "
+             "FROM unnest($1::text[]) WITH ORDINALITY p (proof, n) ORDER BY n",
+             pg->c.setup->journal.text, (int)strlen(job->name.text));
+    check_witnesses(pg, job, PROOF_JOURNAL_ROW, by_journal);
+    if (job->status == ASSENT_OK)
+        check_witnesses(pg, job, PROOF_TRANSACTION_ID, by_number);
 }
 
 static void sweep_ids(struct postgresql *pg, struct id_page *page)
@@ -112,6 +147,7 @@ void pg_sweep(struct postgresql *pg, struct job *job)
     struct scan_job *scan = job_scan(job);
     char text[QUERY_BYTES];
     const char *const range[] = {job->name.text, scan->prune_before.text};
+    pg_refute(pg, job, &scan->refuted);
     if (job->journaled && scan->page.limit > 0)
         sweep_ids(pg, &scan->page);
     if (*scan->prune_before.text == '\0')

@@ -85,8 +85,8 @@ void pg_scan(struct connection *c, struct job *job)
     for (int i = 0; i < PQntuples(found); i++)
         job_found(job, bytes_of_text(PQgetvalue(found, i, 0)), *PQgetvalue(found, i, 1) == 't');
     PQclear(found);
-    for (uint32_t i = 0; i < scan->witnesses && job->status == ASSENT_OK; i++)
-        pg_check_witness(pg_of(c), job, &scan->witness[i]);
+    if (scan->witnesses > 0 && job->status == ASSENT_OK)
+        pg_check_witnesses(pg_of(c), job);
     if (scan->room.wanted && job->status == ASSENT_OK)
         find_room(pg_of(c), job);
     pg_sweep(pg_of(c), job);

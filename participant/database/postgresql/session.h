@@ -137,7 +137,9 @@ void pg_recorded(struct job *commit);
 /* Like pg_query(). If the journal cannot be used, it clears job->journaled instead of failing. */
 PGresult *pg_query_journal(struct postgresql *pg, struct job *job, const char *text,
                            const char *parameter);
-void pg_check_witness(struct postgresql *pg, struct job *job, struct witness *w);
+/* Deletes the row of an id, unless it is empty. It may have preceded a commit that has failed. */
+void pg_refute(struct postgresql *pg, struct job *job, const struct sql_id_row *row);
+void pg_check_witnesses(struct postgresql *pg, struct job *job);
 void pg_sweep(struct postgresql *pg, struct job *job);
 
 #endif

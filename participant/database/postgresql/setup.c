@@ -11,6 +11,11 @@
 #define VERSION_WITH_SCHEMA 150000 /* It can publish all tables of a schema. */
 #define POOLER_ROUNDS       12
 
+/* Neon turns fsync off, because a commit waits until a quorum of its safekeepers has the log. */
+#define NEON                                                                                       \
+    "(current_setting('synchronous_standby_names') = 'walproposer' AND "                           \
+    "current_setting('neon.safekeepers', true) <> '')"
+
 #define JOURNAL_COLUMNS "(entry text COLLATE \"C\" PRIMARY KEY, name text NOT NULL)"
 
 /* ---- connections ---- */
@@ -328,7 +333,7 @@ void pg_inspect(struct connection *c, struct job *job, struct facts *out)
     struct postgresql *pg = pg_of(c);
     PGresult *is = pg_query(pg, job,
                             "SELECT current_setting('max_prepared_transactions') = '0', "
-                            "current_setting('fsync') = 'off', "
+                            "current_setting('fsync') = 'off' AND " NEON " IS NOT TRUE, "
                             "current_setting('synchronous_standby_names') <> '' AND "
                             "current_setting('synchronous_commit') IN ('off', 'local'), "
                             "current_setting('default_transaction_read_only') = 'on', "

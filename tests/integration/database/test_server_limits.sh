@@ -8,7 +8,7 @@
 servers_make
 ledger_root 'CREATE ROLE rotated LOGIN IN ROLE app CONNECTION LIMIT 16; ALTER ROLE rotated SET role = app'
 shop_root 'ALTER USER app@localhost WITH MAX_USER_CONNECTIONS 16'
-LEDGER=${LEDGER/app@/rotated@}
+LEDGER=${LEDGER/app@/rotated@} SHOP=${SHOP/mariadb:/mysql:}
 databases_cluster c --datacenters 1
 ok 'the cluster starts' start_all || finish
 commits() { "$ASSENT" txn --timeout 2s sql "$1" 'UPDATE account SET balance = balance + 1'; }
@@ -30,6 +30,7 @@ burst() {
         --json "{\"ops\": [{\"op\": \"sql\", \"database\": \"$1\", \"statement\": \"$2\"}]}" 2>/dev/null
 }
 ok 'the shop commits' eventually commits shop
+like 'status takes the kind of a server from the server' "$("$ASSENT" status --client app)" '^ *shop +MariaDB'
 like 'a burst commits in PostgreSQL' "$(burst ledger 'SELECT pg_sleep(0.5)')" '"committed"'
 ok "... and leaves the application one of the role's connections" ledger 'SELECT 1'
 like 'a burst commits in MariaDB' "$(burst shop 'SELECT SLEEP(0.5)')" '"committed"'
@@ -41,6 +42,17 @@ ledger_root "ALTER SYSTEM SET synchronous_standby_names = 'lost'; SELECT pg_relo
 names_replica() { warns 'ledger: commits wait for a synchronous replica' || { commits ledger >/dev/null 2>&1 && false; }; }
 ok 'status names a missing synchronous replica' eventually names_replica
 ledger_root 'ALTER SYSTEM RESET synchronous_standby_names; SELECT pg_reload_conf()' >/dev/null
+
+# This server only has Neon's settings, and pg_receivewal stands for its safekeepers.
+ledger_root 'ALTER SYSTEM SET fsync = off; SELECT pg_reload_conf()' >/dev/null
+ok 'status warns if fsync is off' eventually warns 'ledger: fsync is off'
+mkdir "$WORK/safekeeper"
+PGAPPNAME=walproposer "$PG_BIN/pg_receivewal" -h "$WORK/ledger" -U root -D "$WORK/safekeeper" --synchronous --no-loop 2>/dev/null &
+children+=($!)
+printf '%s\n' "neon.safekeepers = 'safekeeper:5454'" "synchronous_standby_names = 'walproposer'" >>"$WORK/ledger/data/postgresql.conf"
+ledger_root 'SELECT pg_reload_conf()' >/dev/null
+accepts_fsync() { ! warns 'ledger: fsync is off' && commits ledger; }
+ok "... but not with Neon's storage" eventually accepts_fsync
 
 for node in "${nodes[@]}"; do kill9 "$node"; done
 like 'without coordinators, outcome does not deny a commit' "$("$ASSENT" outcome "$branch" 2>&1)" 'no coordinator has answered'

@@ -53,13 +53,37 @@ void dba_act(void *unused)
 /* With standbys, the warning needs some time without faults to reach them. */
 void dba_sabotage(struct part *part)
 {
-    if (!has(SABOTAGE) || world.sabotaged != NULL || part->side == SHOP || part->position != 0 ||
-        NOW_US >= world.faults_until_us ||
+    if (!has(SABOTAGE) || has(HIDES) || world.sabotaged != NULL || part->side == SHOP ||
+        part->position != 0 || NOW_US >= world.faults_until_us ||
         (has(STANDBYS) && (NOW_US < 3 * SECOND_US || NOW_US >= world.faults_from_us)))
         return;
     world.sabotaged = part;
     part->by_hand = true;
     server_finish(&bed.server[LEDGER], part->txn->name.text, false);
+}
+
+/* The owner may already have written the rows that precede the commit of a PostgreSQL branch. */
+void dba_free_rows(void *machine)
+{
+    const node_id lost = ((struct machine *)machine)->self->id;
+    struct server_model *server = &bed.server[LEDGER];
+    EACH_PART (p) {
+        if (world.sabotaged != NULL || p->side == SHOP || p->txn->state != IS_PREPARED ||
+            p->position != 0 || voter_of(p->share) != lost ||
+            outcome_of(p->share) != OUTCOME_COMMITTED)
+            continue;
+        if (server->flavour == SERVER_MARIADB && p->txn->rows.len == 0)
+            continue; /* It has no proof. */
+        const struct sql_id id = application_id(p->caller, BODY);
+        if (server->flavour == SERVER_POSTGRESQL && sql_is_branch(&p->id) && p->tagged && one_in(2))
+            server_record(server, p->txn->name.text,
+                          sql_id_row(&id, lost, &p->share->attempt->txid));
+        world.sabotaged = p;
+        p->by_hand = true;
+        server_finish(server, p->txn->name.text, false);
+    }
+    if (world.sabotaged == NULL && NOW_US < world.faults_until_us)
+        testbed_after(50000, dba_free_rows, machine);
 }
 
 void dba_restore(node_id lost)

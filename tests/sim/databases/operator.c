@@ -85,6 +85,8 @@ static void lose_owner(void *unused)
         suspend(m, true);
     else
         destroy(m);
+    if (has(HIDES) && !has(RETURNS))
+        dba_free_rows(m);
 }
 
 static void replace_coordinator(void *machine)
@@ -175,13 +177,15 @@ static void strike(void *unused)
     for (int i = 0; i < SEATS; i++)
         final |= bed.layout.seat[i] != id &&
                  machine_status(rig_machine(bed.layout.seat[i]), "standby_ready") == 1;
-    final = final && world.gone == 0 && !has(BOUNCES) && one_in(4);
+    final = final && world.gone == 0 && !has(BOUNCES) && (has(HIDES) || one_in(4));
     const bool keeps_disks = world.gone != 0 || (has(SABOTAGE | FAILS_OVER) && !final);
     const uint64_t blow = has(BOUNCES) ? BLOW_STOP : below(keeps_disks ? BLOW_DESTROY : BLOWS);
     const uint64_t for_us = final ? FOREVER_US : SECOND_US + below(4 * SECOND_US);
     sim_say(&rig.sim, "%s gets blow %d for %d ms", m->end.name, (int)blow, (int)(for_us / 1000));
     world.gone = final ? id : world.gone;
     points_take(0, 3 * SECOND_US, id);
+    if (has(HIDES) && final && blow != BLOW_STOP && blow != BLOW_NO_SERVER)
+        testbed_after(1, dba_free_rows, m);
     if (blow == BLOW_STOP) {
         machine_stop(m);
     } else if (blow == BLOW_NO_SERVER) {

@@ -41,11 +41,22 @@ static bool agrees(const struct part *p)
                : (p->txn->state == IS_COMMITTED) == (outcome_of(p->share) == OUTCOME_COMMITTED);
 }
 
+static bool has_evidence(const struct part *p)
+{
+    struct job lookup = {.kind = JOB_LOOKUP, .as.lookup.id = application_id(p->caller, BODY)};
+    server_execute(&bed.server[p->side], LAST_NODE + 1, &lookup);
+    return lookup.as.lookup.evidence.state == SQL_ID_COMMITTED;
+}
+
 static void check_part(const struct part *p)
 {
     const struct share *s = p->share;
     const bool committed = outcome_of(s) == OUTCOME_COMMITTED;
     require(p->txn->state != IS_PREPARED || may_stay(p), p, "rows stay locked after the recovery");
+    require(p != world.sabotaged || !has(HIDES) || s->diverged || may_be_stranded(), p,
+            "no successor reports a part that was rolled back by hand");
+    require(p != world.sabotaged || !s->diverged || !has_evidence(p), p,
+            "a part that was rolled back keeps the evidence of its id");
     if (p == world.sabotaged || p->lost)
         return;
     require(agrees(p) || (p->by_hand && s->diverged), p,
@@ -57,9 +68,7 @@ static void check_part(const struct part *p)
     require(!p->reused || p->txn->state == IS_PREPARED, p, "a reused name is finished");
     if (has(ONE_OWNER) || !committed || !p->tagged)
         return;
-    struct job lookup = {.kind = JOB_LOOKUP, .as.lookup.id = application_id(p->caller, BODY)};
-    server_execute(&bed.server[p->side], LAST_NODE + 1, &lookup);
-    require(p->txn->state != IS_COMMITTED || lookup.as.lookup.evidence.state == SQL_ID_COMMITTED, p,
+    require(p->txn->state != IS_COMMITTED || has_evidence(p), p,
             "a part commits without evidence of its id");
     for (const struct part *other = world.part; other < p; other++)
         require(other->caller != p->caller || other->side != p->side ||

@@ -23,7 +23,7 @@ static const struct plan {
     {POINTS | CALM, 0},
     {POINTS, DISKS},
     {POINTS, OVERLOAD},
-    {REPLACES, ANY_REPLACEMENT | RESTARTS | DISKS},
+    {REPLACES, ANY_REPLACEMENT | RESTARTS | DISKS | SABOTAGE},
     {REPLACES | RELEASED, ANY_REPLACEMENT},
     {REPLACES | RETURNS, LOSES_TWO},
     {REPLACES | LOSES_TWO, RESTARTS},
@@ -258,6 +258,9 @@ void database_seed(uint64_t seed, FILE *out, struct run_result *result)
         world.features |= ORDERED;
     if (seed / DATABASE_PLANS % 8 == 7 && !has(SERVICE | ON_COPY))
         world.features |= LOCKS;
+    if (seed / DATABASE_PLANS % 2 == 0 && has(SABOTAGE) && has(STANDBYS | REPLACES) &&
+        !has(RELEASED | FAILS_OVER))
+        world.features |= HIDES;
     world.usual = has(OVERLOAD) ? HOT_ROW : has(POINTS) ? PLAIN + (unsigned)below(4) : BRANCH;
     if (has(FLAKY))
         combiner_simulate();

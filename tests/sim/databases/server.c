@@ -153,6 +153,12 @@ bool server_prepare(struct server_model *s, const char *name, bool writes_journa
     return prepare(s, t);
 }
 
+void server_record(struct server_model *s, const char *name, struct sql_id_row id_row)
+{
+    insert_row(s, id_row);
+    insert_row(s, row_of(name, "", name));
+}
+
 bool server_finish(struct server_model *s, const char *name, bool commits)
 {
     struct server_txn *t = server_txn(s, name);
@@ -305,10 +311,12 @@ static void finish(struct server_model *s, struct job *job)
         result->fate = find_fate(s, job);
     const bool records =
         s->flavour == SERVER_POSTGRESQL && job->branch && commits && result->fate == FATE_COMMITTED;
-    if (records || (s->flavour == SERVER_MARIADB && result->fate != FATE_ROLLED_BACK))
+    if (s->flavour == SERVER_MARIADB && result->fate != FATE_ROLLED_BACK)
         insert_row(s, result->row);
+    if (result->fate == FATE_ROLLED_BACK)
+        delete_row(s, row_at(s, result->row.entry));
     if (records) {
-        insert_row(s, row_of(job->name.text, "", job->name.text));
+        server_record(s, job->name.text, result->row);
         job->proof = proof_by_row(job->name.text);
     }
 }
@@ -382,12 +390,14 @@ static void discard(struct connection *c, struct job *job)
 
 static void check_witness(struct server_model *s, const struct job *job, struct witness *w)
 {
-    const bool by_id = w->proof.kind == PROOF_TRANSACTION_ID;
+    static const char *const statuses[] = {"", "committed", "aborted"};
     struct proof prefix = w->proof;
-    if (!by_id && !job->journaled)
+    if (w->proof.kind == PROOF_TRANSACTION_ID)
+        witness_numbered(w, strtoul(strchr(prefix.text, '/') + 1, NULL, 16) == s->timeline,
+                         statuses[fate_by_id(s, prefix.text, true)]);
+    if (w->proof.kind == PROOF_TRANSACTION_ID || !job->journaled)
         return;
-    const bool found = by_id ? fate_by_id(s, w->proof.text, false) == FATE_COMMITTED
-                             : row_at(s, w->proof.text) != NULL;
+    const bool found = row_at(s, w->proof.text) != NULL;
     witness_found(w, found ? w->proof.text : "");
     prefix.text[strlen(job->name.text)] = '\0';
     for (const struct journal_row *r = row_between(s, prefix.text, w->proof.text);
@@ -399,6 +409,7 @@ static void prune(struct server_model *s, struct job *job)
 {
     struct id_page *page = &job_scan(job)->page;
     struct journal_row *r;
+    delete_row(s, row_at(s, job_scan(job)->refuted.entry));
     while ((r = row_between(s, job->name.text, job_scan(job)->prune_before.text)) != NULL)
         delete_row(s, r);
     while (page->seen < page->limit &&

@@ -70,6 +70,8 @@ void server_end_sessions(struct server_model *s, node_id node);
  * unless that is NULL. Returns false if the server refuses it. */
 bool server_prepare(struct server_model *s, const char *name, bool writes_journal,
                     const struct sql_id_row *id_row);
+/* Writes the rows with which a participant precedes the commit of a PostgreSQL branch. */
+void server_record(struct server_model *s, const char *name, struct sql_id_row id_row);
 /* Finishes a prepared transaction by hand. Returns false if there is none with this name. */
 bool server_finish(struct server_model *s, const char *name, bool commits);
 /* Promotes a replica that lacks the transactions that have committed after this position. */

@@ -43,6 +43,7 @@ enum feature {
     LOSES_TWO = 1 << 20, /* A coordinator is lost together with the owner. */
     ORDERED = 1 << 21,   /* One database of each attempt commits after the other. */
     LOCKS = 1 << 22,     /* Further blocks wait for locks, and deadlock. */
+    HIDES = 1 << 23, /* The sabotage hits a part whose owner is lost, so no participant sees it. */
     /* These seeds have no leases. No process is paused or loses its disk. */
     ONE_OWNER = FLAKY | POINTS,
 };
@@ -234,6 +235,8 @@ void dba_act(void *unused);
 void dba_meddle(void *part);
 void dba_fail_over(void *unused);
 void dba_sabotage(struct part *part);
+/* With HIDES, it soon rolls back a committed part that this lost owner has left prepared. */
+void dba_free_rows(void *machine);
 /* Brings commits of a lost participant back as prepared, and reuses some of their names. */
 void dba_restore(node_id lost);
 struct drain_order dba_drain_order(void);

@@ -6,7 +6,7 @@
 #define PARTIAL_BIT 0x80u /* It is stored with the outcome. */
 
 struct heuristic {
-    uint32_t n;
+    uint32_t n, storing;             /* The second counts the records on their way to the disk. */
     struct heuristic_outcome *entry; /* The oldest comes first. */
 };
 
@@ -75,6 +75,7 @@ static struct effect *store(struct adapter *a)
 {
     struct writer w = {0};
     heuristic_write(a, &w);
+    a->heuristic->storing++;
     return context_note(a->effects, NOTE_HEURISTIC, &w);
 }
 
@@ -134,20 +135,28 @@ uint32_t heuristic_count(const struct adapter *a)
     return a->heuristic->n;
 }
 
-void heuristic_add(struct adapter *a, const struct piece *piece, enum fate fate)
+void heuristic_add(struct adapter *a, const struct heuristic_outcome *d,
+                   const struct sql_name *name)
 {
-    const struct transaction *t = piece->transaction;
-    const struct heuristic_outcome d = {t->head.txid, t->outcome.kind, fate,
-                                        t->group && transaction_releases(t), t->participants};
     char txid[TXID_TEXT_BYTES];
-    if (d.partial)
+    if (d->partial)
         context_log(a, "database.branch_diverged", "'%s' has not ended as its group %s was decided",
-                    piece->name.text, txid_text(&d.txid, txid));
-    if (heuristic_find(a, &d.txid) != NULL)
+                    name->text, txid_text(&d->txid, txid));
+    if (heuristic_find(a, &d->txid) != NULL)
         return;
-    keep(a, &d);
+    keep(a, d);
     store(a);
-    context_log(a, a->traits->heuristic_event, "%s", sentence_of(a, &d).text);
+    context_log(a, a->traits->heuristic_event, "%s", sentence_of(a, d).text);
+}
+
+static void stored(struct adapter *a)
+{
+    a->heuristic->storing--;
+}
+
+bool heuristic_is_stored(const struct adapter *a)
+{
+    return a->heuristic->storing == 0;
 }
 
 void heuristic_forget(struct adapter *a)
@@ -179,4 +188,5 @@ void heuristic_status(const struct adapter *a, struct status *status)
 const struct module heuristic_module = {.size = sizeof(struct heuristic),
                                         .destroy = destroy,
                                         .note = NOTE_HEURISTIC,
-                                        .restore = restore};
+                                        .restore = restore,
+                                        .stored = stored};

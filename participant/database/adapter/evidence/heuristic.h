@@ -17,7 +17,11 @@ struct heuristic_outcome {
 void heuristic_write(const struct adapter *a, struct writer *w);
 /* Reads the list that a peer has written. The owner adds its entries, and a standby drops them. */
 void heuristic_merge(struct adapter *a, struct reader *r);
-void heuristic_add(struct adapter *a, const struct piece *piece, enum fate fate);
+/* `name` is that of the prepared transaction that has not ended as decided. */
+void heuristic_add(struct adapter *a, const struct heuristic_outcome *d,
+                   const struct sql_name *name);
+/* Returns whether all entries are durable. */
+bool heuristic_is_stored(const struct adapter *a);
 /* Lends an entry until the next change, or returns NULL. */
 const struct heuristic_outcome *heuristic_find(const struct adapter *a, const struct txid *txid);
 uint32_t heuristic_count(const struct adapter *a);

@@ -10,7 +10,7 @@
 #define CHECK_EVERY 10u /* This many scans lie between two checks that only drop witnesses. */
 
 struct lost_commits {
-    uint32_t n;
+    uint32_t n, scanned; /* The running scan has the second number of witnesses first. */
     struct witness *witness;
     uint64_t confirmations, scans;
     /* The newest connection: now, when this scan began, and when the last good one did. */
@@ -243,22 +243,18 @@ bool lost_commits_check_is_due(const struct adapter *a)
 void lost_commits_scan_begins(struct adapter *a, struct job *scan)
 {
     struct lost_commits *all = a->lost_commits;
+    all->scanned = 0;
     all->checking = job_scan(scan)->urgent ? all->checked : all->connection;
     if (all->n == 0 || job_scan(scan)->urgent ||
         !(lost_commits_check_is_due(a) || (all->n > 1 && all->scans % CHECK_EVERY == 0)))
         return;
-    job_scan(scan)->witnesses = all->n;
-    job_scan(scan)->witness = xcalloc(all->n, sizeof *all->witness);
-    memcpy(job_scan(scan)->witness, all->witness, all->n * sizeof *all->witness);
+    for (; all->scanned < all->n; all->scanned++)
+        job_add_witness(scan, &all->witness[all->scanned]);
 }
 
-static void add_loss(struct adapter *a, const struct witness *w, size_t prefix_len)
+static void add_loss(struct adapter *a, const struct witness *w)
 {
-    struct lost_commits *all = a->lost_commits;
-    char digits[13] = "";
-    if (strlen(w->survivor.text) > prefix_len)
-        snprintf(digits, sizeof digits, "%.12s", w->survivor.text + prefix_len);
-    widen_loss(all, strtoull(digits, NULL, 16), a->wall_ms, w->txid);
+    widen_loss(a->lost_commits, journal_ms_of(a, w->survivor.text), a->wall_ms, w->txid);
     if (!MUTANT(SQL_LOST_ID_IS_ABSENT))
         id_horizon_raise(a, a->wall_ms);
 }
@@ -277,13 +273,13 @@ void lost_commits_scan_ended(struct adapter *a, const struct job *scan)
     bool lost = false;
     all->checked = all->checking;
     all->scans++;
-    for (uint32_t i = 0; i < job_scan(scan)->witnesses; i++)
+    for (uint32_t i = 0; i < all->scanned; i++)
         if (job_scan(scan)->witness[i].fate == FATE_COMMITTED)
             implied = MAX(implied, job_scan(scan)->witness[i].sent);
-    for (uint32_t i = 0; i < job_scan(scan)->witnesses; i++) {
+    for (uint32_t i = 0; i < all->scanned; i++) {
         const struct witness *w = &job_scan(scan)->witness[i];
         if (w->fate == FATE_ROLLED_BACK && !may_be_swept(w, &scan->name)) {
-            add_loss(a, w, strlen(scan->name.text));
+            add_loss(a, w);
             lost = true;
         }
         if (w->fate == FATE_COMMITTED && w->confirmed > implied)

@@ -5,6 +5,7 @@
 #include "participant/database/adapter/evidence/id_horizon.h"
 #include "participant/database/adapter/evidence/lost_commits.h"
 #include "participant/database/adapter/evidence/restore_point.h"
+#include "participant/database/adapter/recovery/audit.h"
 #include "participant/database/adapter/recovery/orphans.h"
 #include "participant/database/adapter/recovery/successor.h"
 #include "participant/database/adapter/state/ownership.h"
@@ -84,8 +85,9 @@ static unsigned facts_of_ended(const struct adapter *a, const struct txid *txid)
         return FACT_MAY_BE_LOST;
     if (!may_be_inherited(a, txid))
         return 0;
-    return FACT_MAY_BE_INHERITED |
-           fact_if(scan != NULL && scan->journaled && !may_lack_commits(a), FACT_JOURNAL_COMPLETE);
+    return FACT_MAY_BE_INHERITED | fact_if(scan != NULL && scan->journaled &&
+                                               !may_lack_commits(a) && !audit_is_due(a, txid),
+                                           FACT_JOURNAL_COMPLETE);
 }
 
 static unsigned facts_of_heuristic(const struct adapter *a, const struct txid *txid)

@@ -7,7 +7,6 @@
 #include "participant/database/adapter/queues/slot_queue.h"
 #include "participant/database/adapter/queues/voting.h"
 #include "participant/database/adapter/recovery/name_query.h"
-#include "participant/database/adapter/state/journal.h"
 
 void lifecycle_begin(struct adapter *a, struct transaction *t)
 {
@@ -15,7 +14,6 @@ void lifecycle_begin(struct adapter *a, struct transaction *t)
     t->began_us = a->now_us;
     transactions_add(a, t);
     name_query_track(a, t);
-    journal_track(a, t);
     if (t->restored || t->job->status == ASSENT_OK)
         idempotency_hold(a, t);
     if (t->restored || t->job->branch)

@@ -13,6 +13,7 @@
 #include "participant/database/adapter/queues/row_queue.h"
 #include "participant/database/adapter/queues/slot_queue.h"
 #include "participant/database/adapter/queues/vote_barrier.h"
+#include "participant/database/adapter/recovery/standby_health.h"
 #include "participant/database/adapter/state/journal.h"
 #include "participant/database/adapter/state/log_batch.h"
 #include "participant/database/adapter/state/ownership.h"
@@ -101,10 +102,18 @@ static void end_piece(struct adapter *a, struct piece *piece)
     if (counts && !undone && t->outcome.kind == OUTCOME_COMMITTED)
         INVARIANT(D4, committed || (fate == FATE_UNKNOWN && piece->proof.kind == PROOF_NONE));
     piece->prepared = false;
+    if (committed)
+        journal_committed(a, piece);
     if (committed && ownership_is_owner(a))
         lost_commits_add(a, piece, t->second_phase->sent);
     if (undone)
-        heuristic_add(a, piece, fate);
+        heuristic_add(a,
+                      &(struct heuristic_outcome){t->head.txid, t->outcome.kind, fate,
+                                                  t->group && transaction_releases(t),
+                                                  t->participants},
+                      &piece->name);
+    if (undone && ownership_is_candidate(a)) /* The warning must leave before the confirmation. */
+        standby_health_report(a);
     const bool has_rows =
         committed && (job->branch ? job->journaled : job->proof.kind == PROOF_JOURNAL_ROW);
     idempotency_piece_ended(piece, undone, has_rows);

@@ -19,8 +19,36 @@ void name_query_forget(struct transaction *t)
     blob_unref(t->name_query.manifest);
 }
 
-/* The detail of a branch is its proof, a slash and its id, as far as a successor needs them. A "<"
- * and the participant whose commit comes first can follow. */
+/* A replacement has the name of the participant that it replaces. This is FNV-1a. */
+uint32_t name_query_hash_name(const struct adapter *a, node_id node)
+{
+    uint32_t hash = 2166136261U;
+    for (const char *at = a->host.node_name(node); at != NULL && *at != '\0'; at++)
+        hash = (hash ^ (uint8_t)*at) * 16777619U;
+    return hash;
+}
+
+/* It leaves out what the name and the rest of the detail already say. */
+static void append_proof(const struct adapter *a, const struct piece *piece, char *detail)
+{
+    const struct transaction *t = piece->transaction;
+    const size_t len = strlen(detail);
+    const char *text = piece->proof.text;
+    if (piece->proof.kind == PROOF_NONE)
+        return;
+    if (sql_is_branch(&piece->id))
+        text += strcspn(text, "/");
+    else if (piece->proof.kind == PROOF_JOURNAL_ROW)
+        text += strlen(context_name(a, NULL).text);
+    snprintf(detail + len, MANIFEST_DETAIL_BYTES_MAX - len, "%c%x%08x.%s",
+             t->group && sql_is_branch(&piece->id) ? '*' : '>', piece->node,
+             name_query_hash_name(a, a->config.self), text);
+}
+
+/* The detail of a branch is its PostgreSQL id, a slash and the caller's id, as far as a successor
+ * needs them. A "<" and the participant whose commit comes first can follow. The voter's entry ends
+ * with a ">", or a "*" in a group of branches, the node in the name, the hash of the voter's own
+ * name, a dot and the proof. */
 static struct blob *manifest_of(const struct adapter *a, struct transaction *t)
 {
     struct writer w = {0};
@@ -38,10 +66,10 @@ static struct blob *manifest_of(const struct adapter *a, struct transaction *t)
             snprintf(detail + len, sizeof detail - len, "<%u", t->order.awaited);
         if (MUTANT(ORDER_NOT_IN_MANIFEST))
             detail[len] = '\0';
-        struct manifest_entry entry = {t->head.txid, a->config.self, piece->id,
-                                       bytes_of_text(detail)};
-        manifest_write(&w, &entry);
-        entry.node = piece->node;
+        struct manifest_entry entry = {t->head.txid, piece->node, piece->id, bytes_of_text(detail)};
+        append_proof(a, piece, detail);
+        manifest_write(&w, &(struct manifest_entry){t->head.txid, a->config.self, piece->id,
+                                                    bytes_of_text(detail)});
         if (MUTANT(ADOPTED_NOT_IN_MANIFEST))
             continue;
         if (piece->node != a->config.self)
@@ -93,6 +121,32 @@ struct inherited_commit name_query_read_entry(const struct manifest_entry *entry
     if (MUTANT(SUCCESSOR_WITHOUT_ID_ROW))
         *commit.row.entry = '\0';
     return commit;
+}
+
+bool name_query_read_proof(const struct adapter *a, const struct manifest_entry *entry,
+                           struct inherited_proof *out)
+{
+    char text[MANIFEST_DETAIL_BYTES_MAX + 1], proof[PROOF_TEXT_BYTES], *dot;
+    snprintf(text, sizeof text, "%.*s", (int)entry->detail.len, (const char *)entry->detail.data);
+    const char *mark = strpbrk(text, ">*");
+    const uint64_t number = mark == NULL ? 0 : strtoull(mark + 1, &dot, 16), node = number >> 32;
+    if (node == 0 || node > NODES_MAX || *dot != '.')
+        return false;
+    const char *rest = dot + 1;
+    const int digits = *rest == '/' ? (int)strspn(text, "0123456789") : 0;
+    *out = (struct inherited_proof){
+        .node = (node_id)node, .voter_hash = (uint32_t)number, .partial = *mark == '*'};
+    if (strchr(rest, '/') != NULL)
+        snprintf(proof, sizeof proof, "%.*s%.30s", MIN(digits, 20), text, rest);
+    else if (*rest != '\0')
+        snprintf(proof, sizeof proof, "%.40s%.16s",
+                 sql_name_of(a->config.cluster, out->node, NULL).text, rest);
+    else
+        snprintf(proof, sizeof proof, "%.63s",
+                 sql_name_of(a->config.cluster, out->node, &entry->id).text);
+    out->proof = proof_decode(bytes_of_text(proof));
+    return rest[strspn(rest, "0123456789abcdefABCDEF/")] ==
+           '\0'; /* It becomes part of a statement. */
 }
 
 void name_query_peer_up(struct adapter *a, const struct event_peer *peer)

@@ -13,10 +13,23 @@ struct inherited_commit {
     struct order_wait order;
 };
 
+/* What a vote has told a successor about the evidence of its part. */
+struct inherited_proof {
+    node_id node;        /* The participant in the name. */
+    uint32_t voter_hash; /* See name_query_hash_name(). */
+    bool partial;        /* It is a member of a group of branches. */
+    struct proof proof;
+};
+
 void name_query_track(struct adapter *a, const struct transaction *t);
 void name_query_forget(struct transaction *t);
 void name_query_add_manifest(struct adapter *a, struct msg *vote);
 struct inherited_commit name_query_read_entry(const struct manifest_entry *entry);
+/* Returns false if the entry has no proof, as those of version 0.4.0 do not. */
+bool name_query_read_proof(const struct adapter *a, const struct manifest_entry *entry,
+                           struct inherited_proof *out);
+/* Returns a hash of the name that the node has in the cluster file. It is stored in manifests. */
+uint32_t name_query_hash_name(const struct adapter *a, node_id node);
 /* Answers NAME_BOUND (rule N5 in coordinator/core/names.c). */
 void name_query_bound(struct adapter *a, const struct event *e);
 void name_query_peer_up(struct adapter *a, const struct event_peer *peer);

@@ -9,7 +9,9 @@
 #include "participant/database/adapter/state/scan_schedule.h"
 #include "participant/database/adapter/state/transaction.h"
 
-#define PATIENCE_US      5000000u /* An inherited orphan without a verdict is then listed. */
+#define PATIENCE_US      5000000u  /* An inherited orphan without a verdict is then listed. */
+#define RESTART_US       10000000u /* An orphan that is found this soon may precede the start. */
+#define OVERDUE_US       2000000u  /* A repeated commit request arrives within this time. */
 #define RECHECK_US       200000u
 #define LISTED_ASK_EVERY 10u /* This many scans lie between two questions about a listed one. */
 
@@ -17,7 +19,7 @@ enum orphan_state { ORPHAN_WAITING, ORPHAN_LOOKING, ORPHAN_JUDGED, ORPHAN_LISTED
 
 struct orphan {
     UT_hash_handle hh;
-    uint64_t since_us;
+    uint64_t since_us, timeout_us;
     uint32_t term;   /* The term in which it was first seen. */
     uint64_t scan;   /* The number of the last scan that has found it. */
     struct job *job; /* The running one, or NULL. */
@@ -43,7 +45,7 @@ struct orphan {
 
 struct orphans {
     struct orphan *by_name;
-    uint64_t scans;
+    uint64_t scans, first_scan_us;
 };
 
 static struct orphan *find(const struct adapter *a, const struct sql_name *name)
@@ -184,14 +186,23 @@ static void list_inherited(struct adapter *a, struct orphan *o)
     }
 }
 
-static uint64_t timeout_us(const struct adapter *a, const struct txid *id)
+/* The timeout counts from the prepare, but a name has only the time of its block's begin. That time
+ * is used for the branches that a start finds, if their timeout has passed twice since. */
+static uint64_t timeout_of(const struct adapter *a, const struct txid *id)
 {
-    return sql_is_branch(id) ? sql_branch_timeout_ms(id, a->branch_timeout_ms) * UINT64_C(1000) : 0;
+    if (!sql_is_branch(id))
+        return 0;
+    const uint64_t ms = sql_branch_timeout_ms(id, a->branch_timeout_ms);
+    const bool is_overdue =
+        a->now_us - a->orphans->first_scan_us < RESTART_US && txid_ms(id) + 2 * ms < a->wall_ms;
+    if (MUTANT(OVERDUE_BRANCH_WAITS))
+        return ms * 1000;
+    return is_overdue ? MIN(ms * 1000, OVERDUE_US) : ms * 1000;
 }
 
 static void end_unused(struct adapter *a, struct orphan *o)
 {
-    bool may_commit = a->now_us - o->since_us < timeout_us(a, &o->id) && !context_is_draining(a) &&
+    bool may_commit = a->now_us - o->since_us < o->timeout_us && !context_is_draining(a) &&
                       o->state == ORPHAN_WAITING &&
                       adoption_of_name(a, o->node, &o->id) != ADOPTION_REFUSED;
     if (MUTANT(UNUSED_NOT_AWAITED))
@@ -343,15 +354,16 @@ static void seen(struct adapter *a, node_id node, const struct txid *id, bool he
         (!ownership_is_owner(a) && (!own || sql_is_branch(id))) ||
         (!own && (!here || (owner != NULL && !sql_is_branch(id)))))
         return;
-    const uint64_t wait_us = own && context_is_draining(a) ? 0 : timeout_us(a, id);
     struct orphan *o = find(a, &name);
     if (o != NULL && is_of_other_term(a, o) && o->job == NULL && o->state != ORPHAN_LOOKING) {
         drop(a, o);
         o = NULL;
     }
+    const uint64_t wait_us = o == NULL || (own && context_is_draining(a)) ? 0 : o->timeout_us;
     if (o == NULL) {
         o = xmalloc(sizeof *o);
         *o = (struct orphan){.name = name, .node = node, .id = *id, .since_us = a->now_us};
+        o->timeout_us = timeout_of(a, id);
         o->term = ownership_get(a).term;
         o->inherited = own && sql_is_branch(id) && map_fences_name(context_map(a), node, id);
         if (MUTANT(OWN_FENCED_BY_LOG))
@@ -378,6 +390,8 @@ uint32_t orphans_scanned(struct adapter *a, const struct scan_job *scan)
     const uint64_t number = ++a->orphans->scans;
     struct orphan *o, *next;
     uint32_t occupied = 0;
+    if (number == 1)
+        a->orphans->first_scan_us = a->now_us;
     for (uint32_t i = 0; i < scan->listed; i++) {
         const struct bytes name = bytes_of_text(scan->found[i].name.text);
         node_id node;

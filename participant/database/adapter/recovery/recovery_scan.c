@@ -7,6 +7,7 @@
 #include "participant/database/adapter/foreign.h"
 #include "participant/database/adapter/queues/breaker.h"
 #include "participant/database/adapter/queues/slot_queue.h"
+#include "participant/database/adapter/recovery/audit.h"
 #include "participant/database/adapter/recovery/drain.h"
 #include "participant/database/adapter/recovery/orphans.h"
 #include "participant/database/adapter/recovery/standby_health.h"
@@ -38,6 +39,7 @@ void recovery_scan_begin(struct adapter *a)
     scan->room.wanted = !ownership_is_taking_over(a);
     standby_health_scan_begins(a, job);
     lost_commits_scan_begins(a, job);
+    audit_scan_begins(a, job);
     restore_point_scan_begins(a, job);
     breaker_scan_begins(a);
     successor_scan_begins(a);
@@ -100,6 +102,7 @@ void recovery_scan_ended(struct adapter *a, const struct job *scan)
         if (found->page.limit > 0)
             idempotency_page_ended(a, &found->page);
         count_misses(a, found);
+        audit_scan_ended(a, scan);
         slot_queue_resize(a, &found->room, orphans_scanned(a, found));
     }
     drain_scan_ended(a);
@@ -151,6 +154,8 @@ void recovery_scan_status(const struct adapter *a, struct status *status)
         breaker_warn(a, status);
     if (scan == NULL)
         return;
+    if (job_scan(scan)->product != NULL)
+        writer_format(status->text, "database_product %s\n", job_scan(scan)->product);
     if (scan->status != ASSENT_OK)
         context_warn(status, "%s", scan->detail);
     else if (ownership_is_owner(a) && !breaker_is_open(a))

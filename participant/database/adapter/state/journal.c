@@ -2,10 +2,8 @@
 
 #include "lib/base/invariant.h"
 
-#define KEEP_MS 60000u /* Rows that are no longer needed stay this long, for operators. */
-
 struct journal {
-    uint64_t newest_ms; /* The time of the latest prepare. */
+    uint64_t newest_ms; /* The time of the latest own row that has committed. */
     uint64_t pruned_ms;
 };
 
@@ -23,14 +21,25 @@ uint64_t journal_key_ms(const struct piece *piece)
                                      : hlc_to_ms(piece->transaction->prepare_ts);
 }
 
-void journal_track(struct adapter *a, const struct transaction *t)
+uint64_t journal_ms_of(const struct adapter *a, const char *key)
 {
-    a->journal->newest_ms = MAX(a->journal->newest_ms, hlc_to_ms(t->prepare_ts));
+    const size_t prefix_len = strlen(context_name(a, NULL).text);
+    char digits[13] = "";
+    if (strlen(key) > prefix_len)
+        snprintf(digits, sizeof digits, "%.12s", key + prefix_len);
+    return strtoull(digits, NULL, 16);
+}
+
+void journal_committed(struct adapter *a, const struct piece *piece)
+{
+    if (piece->node == a->config.self && piece->job->proof.kind == PROOF_JOURNAL_ROW)
+        a->journal->newest_ms = MAX(a->journal->newest_ms, journal_key_ms(piece));
 }
 
 bool journal_peer_may_prune(const struct adapter *a, const struct piece *piece)
 {
-    return piece->node != a->config.self && journal_key_ms(piece) + KEEP_MS / 2 < a->wall_ms;
+    return piece->node != a->config.self &&
+           journal_key_ms(piece) + JOURNAL_KEEP_MS / 2 < a->wall_ms;
 }
 
 bool journal_may_lose(const struct adapter *a, const struct piece *piece)
@@ -41,11 +50,11 @@ bool journal_may_lose(const struct adapter *a, const struct piece *piece)
 /* Transactions that are still to come have later timestamps. */
 void journal_prune(struct adapter *a, struct scan_job *scan, uint64_t needed_ms)
 {
-    const uint64_t old_ms = MAX(a->journal->newest_ms, KEEP_MS) - KEEP_MS;
+    const uint64_t old_ms = MAX(a->journal->newest_ms, JOURNAL_KEEP_MS) - JOURNAL_KEEP_MS;
     uint64_t ms = MIN(old_ms, needed_ms);
     EACH_TRANSACTION (t, a)
         EACH_PIECE (piece, t)
-            ms = MIN(ms, journal_key_ms(piece));
+            ms = MIN(ms, MAX(journal_key_ms(piece), JOURNAL_KEEP_MS) - JOURNAL_KEEP_MS);
     if (MUTANT(SQL_JOURNAL_SWEPT_EARLY))
         ms = old_ms;
     if (ms <= a->journal->pruned_ms)

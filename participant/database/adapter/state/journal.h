@@ -4,11 +4,18 @@
 
 #include "participant/database/adapter/state/transaction.h"
 
+/* A row stays until its participant has committed one that is this much younger. The rows of this
+ * span before an unfinished part stay too. A successor's audit relies on both. */
+#define JOURNAL_KEEP_MS 60000u
+
 /* Returns the row for statements that are prepared at this timestamp. The keys sort by it. */
 struct proof journal_row(const struct adapter *a, hlc_ts prepare_ts);
 /* Returns the Unix time by which the piece's row sorts. */
 uint64_t journal_key_ms(const struct piece *piece);
-void journal_track(struct adapter *a, const struct transaction *t);
+/* Returns that time for a key of any participant, or 0 for "". */
+uint64_t journal_ms_of(const struct adapter *a, const char *key);
+/* Takes a piece whose job has confirmed its commit. */
+void journal_committed(struct adapter *a, const struct piece *piece);
 /* Returns whether a scan that is already running could delete the piece's row. */
 bool journal_may_lose(const struct adapter *a, const struct piece *piece);
 /* Makes the scan delete the rows before the Unix time `needed_ms` that no transaction needs. */
