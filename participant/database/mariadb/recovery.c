@@ -45,27 +45,37 @@ void maria_find_fate(struct mariadb *m, struct job *job)
         maria_refute(m, job, &job_finish(job)->row);
 }
 
-/* In a session, max_user_connections is the limit of its own account. */
+/* Takes the limit if it leaves less room than the present one. An eighth is kept for others. */
+static void take_limit(struct server_room *room, unsigned long most, unsigned long taken)
+{
+    const int64_t left = (int64_t)(most - most / 8) - (int64_t)taken;
+    const int64_t before =
+        (int64_t)(room->connections - room->connections / 8) - room->connections_taken;
+    if (most == 0 || (room->connections != 0 && left >= before))
+        return;
+    room->connections = (uint32_t)most;
+    room->connections_taken = (uint32_t)taken;
+}
+
+/* In a session, max_user_connections is the limit of its own account. The server does not compare
+ * the limits, because MySQL 8.0.29 crashes on a condition for a derived table with variables. */
 static void find_room(struct mariadb *m, struct job *job)
 {
-    struct server_room *room = &job_scan(job)->room;
     MYSQL_RES *rows = maria_query(m, job, "SHOW GLOBAL STATUS LIKE 'Threads_connected'");
     MYSQL_ROW row = rows == NULL ? NULL : mysql_fetch_row(rows);
     const unsigned long taken = row == NULL || row[1] == NULL ? 0 : strtoul(row[1], NULL, 10);
     mysql_free_result(rows);
     if (taken == 0)
         return;
-    rows = maria_query(m, job,
-                       "SELECT * FROM (SELECT @@max_connections most, %lu taken UNION ALL SELECT "
-                       "@@max_user_connections, IF(@@max_user_connections > 0, "
-                       "(SELECT COUNT(*) FROM information_schema.processlist WHERE user = "
-                       "SUBSTRING_INDEX(USER(), '@', 1)), 0)) limits "
-                       "WHERE most > 0 ORDER BY most * 0.875 - taken LIMIT 1",
-                       taken);
+    rows = maria_query(
+        m, job,
+        "SELECT @@max_connections, @@max_user_connections, "
+        "IF(@@max_user_connections > 0, (SELECT COUNT(*) FROM "
+        "information_schema.processlist WHERE user = SUBSTRING_INDEX(USER(), '@', 1)), 0)");
     row = rows == NULL ? NULL : mysql_fetch_row(rows);
     if (row != NULL) {
-        room->connections = (uint32_t)strtoul(row[0], NULL, 10);
-        room->connections_taken = (uint32_t)strtoul(row[1], NULL, 10);
+        take_limit(&job_scan(job)->room, strtoul(row[0], NULL, 10), taken);
+        take_limit(&job_scan(job)->room, strtoul(row[1], NULL, 10), strtoul(row[2], NULL, 10));
     }
     mysql_free_result(rows);
 }
