@@ -56,6 +56,7 @@ server_start() {
         rm -f "$dir/socket.lock"
         "${as_server[@]}" "$MYSQL_BIN/mysqld" --no-defaults --datadir="$dir/data" --socket="$dir/socket" --pid-file="$dir/pid" \
             --tmpdir="$dir" --skip-networking --loose-mysqlx=0 --performance-schema=0 --innodb-buffer-pool-size=16M \
+            --plugin-dir="$MYSQL_BIN/../lib/plugin" \
             --loose-innodb-redo-log-capacity=8M --log-bin-trust-function-creators "$@" </dev/null >>"$dir.log" 2>&1 &
     else
         "${as_server[@]}" mariadbd --no-defaults --datadir="$dir/data" --socket="$dir/socket" --pid-file="$dir/pid" \

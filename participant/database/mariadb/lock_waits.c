@@ -13,7 +13,9 @@
 #define MYSQL_WAITS                                                                                \
     "(SELECT DISTINCT requesting_engine_transaction_id waiter, blocking_engine_transaction_id "    \
     "holder FROM performance_schema.data_lock_waits) l ON l.waiter = w.trx_id"
-#define NO_WAITS "(SELECT NULL holder) l ON FALSE"
+/* In innodb_trx, MariaDB 10.5 shows a number from 2 to the 48th on in place of that 0. */
+#define ONLY_READS " NOT BETWEEN 1 AND 281474976710655"
+#define NO_WAITS   "(SELECT NULL holder) l ON FALSE"
 
 /* The last part is the row about this session. InnoDB refreshes its tables only if nobody has read
  * them for 100 ms, so they are current only if they show a query with this random number. */
@@ -23,10 +25,12 @@
     "h.trx_started) wait, NULL name, IF(h.trx_mysql_thread_id = 0, 'a prepared transaction', "     \
     "CONCAT('session ', p.id, ' (user ', p.user, ', host ', p.host, ')')) description "            \
     "FROM information_schema.innodb_trx w LEFT JOIN %s "                                           \
-    "LEFT JOIN information_schema.innodb_trx h ON h.trx_id = l.holder AND (l.holder <> 0 OR "      \
-    "h.trx_rows_locked > 0 AND h.trx_mysql_thread_id <> w.trx_mysql_thread_id AND (SELECT "        \
-    "COUNT(*) FROM information_schema.innodb_trx WHERE trx_id = 0 AND trx_rows_locked > 0) = 1 + " \
-    "(w.trx_id = 0)) LEFT JOIN information_schema.processlist p ON p.id = h.trx_mysql_thread_id "  \
+    "LEFT JOIN information_schema.innodb_trx h ON IF(l.holder <> 0, h.trx_id = l.holder, "         \
+    "l.holder = 0 AND h.trx_id" ONLY_READS " AND h.trx_rows_locked > 0 AND "                       \
+    "h.trx_mysql_thread_id <> w.trx_mysql_thread_id AND (SELECT COUNT(*) FROM "                    \
+    "information_schema.innodb_trx WHERE trx_id" ONLY_READS " AND trx_rows_locked > 0) = 1 + "     \
+    "(w.trx_id" ONLY_READS ")) "                                                                   \
+    "LEFT JOIN information_schema.processlist p ON p.id = h.trx_mysql_thread_id "                  \
     "WHERE w.trx_state = 'LOCK WAIT' ORDER BY h.trx_state = 'LOCK WAIT', waiter LIMIT 10000) w "   \
     "UNION ALL SELECT id, NULL, NULL, NULL, NULL FROM information_schema.processlist "             \
     "WHERE state LIKE 'Waiting for%%lock' UNION ALL SELECT NULL, EXISTS (SELECT 1 FROM "           \

@@ -24,7 +24,7 @@ is 'only their own programs need the libraries' \
 server_kill ledger
 fails 'check: a server that is down' 78 'no connection to the database' check_config ledger
 server_start ledger -c max_prepared_transactions=0
-ledger_root 'REVOKE CREATE ON SCHEMA public FROM pg_database_owner'
+ledger_root 'REVOKE CREATE ON SCHEMA public FROM pg_database_owner, PUBLIC'
 like 'check: what PostgreSQL lacks, with what mends it' "$(check_config ledger 2>&1)" \
     'ALTER SYSTEM SET max_prepared_transactions' 'GRANT SELECT, INSERT, DELETE ON assent_journal TO app'
 ledger_root 'GRANT CREATE ON SCHEMA public TO pg_database_owner'
@@ -130,7 +130,9 @@ for code in text:713 text:00713; do
     ledger 'ALTER TABLE zip ALTER code TYPE text'
 done
 is 'a parameter has the type that its column has by then' "$(told '.statements[0].rows')" '[["00713"]]'
-txn "${T[@]}" sql ledger 'MERGE INTO zip USING (SELECT) s ON true WHEN MATCHED THEN DELETE' rows=2 , \
+delete='MERGE INTO zip USING (SELECT) s ON true WHEN MATCHED THEN DELETE'
+[[ $(ledger 'SHOW server_version') != 14.* ]] || delete='DELETE FROM zip' # PostgreSQL 14 has no MERGE.
+txn "${T[@]}" sql ledger "$delete" rows=2 , \
     sql ledger 'SELECT $1::bool, $2::float8, $3::jsonb, $4::uuid = $4' true 0.1 '{"a": 1}' "$txid"
 is 'MERGE, and more types' "$(told '.statements[1].rows')" '[["t","0.1","{\"a\": 1}","t"]]'
 like 'the shell' "$(printf '%s\n' begin "sql ledger 'SELECT 6 * \$1 AS answer' 7" 'guard g' commit "sql shop 'SELECT NULL'" |
