@@ -78,6 +78,18 @@ static bool is_setting(const char *statement)
            begins(statement, "\\C ") || begins(statement, "use ");
 }
 
+/* mariadb-binlog 10.11 sets a variable that earlier servers lack, whichever server wrote the log. */
+static void put_setting(const struct reorder *r, struct bytes statement)
+{
+    static const char newer[] = ", @@session.system_versioning_insert_history=0";
+    const char *text = (const char *)statement.data, *at = strstr(text, newer);
+    if (at == NULL)
+        put(r, statement);
+    else
+        fprintf(r->out, "%.*s /*M!101100 %s */%s", (int)(at - text), text, newer,
+                at + strlen(newer));
+}
+
 static bool is_movable(const char *statement)
 {
     return begins(statement, "BINLOG ") || begins(statement, "SET @binlog_fragment_") ||
@@ -89,7 +101,7 @@ static void take_inside(struct reorder *r, struct bytes statement)
     const char *text = (const char *)statement.data;
     struct branch *b = r->open;
     if (is_setting(text)) {
-        put(r, statement);
+        put_setting(r, statement);
     } else if (is_movable(text)) {
         writer_raw(&b->rows, statement.data, statement.len);
     } else if (begins(text, "XA PREPARE ")) {
@@ -125,6 +137,8 @@ static void take_outside(struct reorder *r, struct bytes statement)
     } else if (read_xid(text, "XA START ", xid)) {
         r->open = xcalloc(1, sizeof *r->open);
         memcpy(r->open->xid, xid, strlen(xid) + 1);
+    } else if (is_setting(text)) {
+        put_setting(r, statement);
     } else {
         put(r, statement);
     }

@@ -16,8 +16,11 @@ on() { "$PG_BIN/psql" -XqAt -v ON_ERROR_STOP=1 -h "$WORK/$1" -U root "${3:-bank}
 ledger-copy_root() { on ledger-copy "$@"; }
 ledger-new_root() { on ledger-new "$@"; }
 own() { chown -R --reference="$WORK/ledger" "$WORK/$1"; }
+# pg_upgrade needs the old server's choice of checksums, which are the default from PostgreSQL 18 on.
 initialize() { # DIRECTORY
-    (cd / && "${as_server[@]}" "$NEW_BIN/initdb" -D "$WORK/$1" -U root -A trust -E UTF8 --locale=C --no-sync --wal-segsize=1 --no-data-checksums)
+    local checksums=--data-checksums
+    [ "$(ledger 'SHOW data_checksums')" = on ] || checksums=--no-data-checksums
+    (cd / && "${as_server[@]}" "$NEW_BIN/initdb" -D "$WORK/$1" -U root -A trust -E UTF8 --locale=C --no-sync --wal-segsize=1 $checksums)
 }
 load_starts() { members_start statements && members_start blocks && members_commit statements blocks; }
 
