@@ -78,7 +78,7 @@ static bool is_setting(const char *statement)
            begins(statement, "\\C ") || begins(statement, "use ");
 }
 
-/* mariadb-binlog 10.11 sets a variable that earlier servers lack, whichever server wrote the log. */
+/* mariadb-binlog 10.11 sets a variable that earlier servers lack, also for their logs. */
 static void put_setting(const struct reorder *r, struct bytes statement)
 {
     static const char newer[] = ", @@session.system_versioning_insert_history=0";

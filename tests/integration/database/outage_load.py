@@ -14,7 +14,8 @@ client = assent.Client([os.environ["GATEWAY"]], timeout=int(os.environ["DEADLINE
 
 def transfer(account):
     ledger = psycopg2.connect(os.environ["LEDGER"])
-    shop = pymysql.connect(unix_socket=os.environ["WORK"] + "/shop/socket", user="app", password="sesame", database="bank")
+    shop = pymysql.connect(unix_socket=os.environ["WORK"] + "/shop/socket", user="app", password="sesame",
+                           database="bank")
     name = uuid.uuid4().hex
     try:
         with client.atomic({"ledger": ledger, "shop": shop}):

@@ -29,7 +29,8 @@ ok 'the standby is verified' eventually stands_by ledger-2
 gateway_start
 stop ledger-2 && stop shop-2 && stop ledger
 start ledger ASSENT_CRASH_AT=before-database:COMMIT:20 ASSENT_CRASH_PAUSES=1
-DEADLINE=$DEADLINE WORK=$WORK GATEWAY=$gateway_url LEDGER=$LEDGER PYTHONPATH=clients/python PYTHONDONTWRITEBYTECODE=1 \
+export DEADLINE WORK LEDGER
+GATEWAY=$gateway_url PYTHONPATH=clients/python PYTHONDONTWRITEBYTECODE=1 \
     /usr/bin/python3 tests/integration/database/outage_load.py "$WORK/enough" >"$WORK/answers" &
 children+=($!) && load=$!
 
