@@ -77,7 +77,7 @@ class Test:
         """A test that is not listed runs in the gate, under the sanitizers if its subject is written in C."""
         if self.name in times.read():
             return times.read()[self.name].tiers
-        if self.name.startswith("sim/seeds-"):
+        if self.name.startswith(("sim/seeds-", "databases/")):
             return ["release"]
         if self.name.startswith("unit/"):
             return ["quick", "asan"]
