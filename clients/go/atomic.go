@@ -56,6 +56,7 @@ type Block struct {
 	branches  map[string]*Branch
 	unused    map[string]spare // the names of the branches, until the first prepare
 	undecided []string         // the databases that Atomic rolls back before it returns
+	sent      *request         // the commit request
 	unknown   bool             // The commit request has no outcome yet.
 	isOutrun  bool             // Another call has decided the id before the commit request arrived.
 	impaired  bool             // A name has said that a part of the cluster is unavailable.
@@ -304,7 +305,7 @@ func (b *Block) preflight(ctx context.Context, within time.Duration) error {
 // PostgreSQL has rejected one.
 func (b *Block) decide(ctx, patient context.Context, r *request, p *prepares, names []string) (*Commit, error) {
 	b.leave(names...)
-	r.caller = ctx
+	b.sent, r.caller = r, ctx
 	var commit *Commit
 	var err error
 	var isAnswered atomic.Bool

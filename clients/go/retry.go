@@ -36,7 +36,7 @@ var (
 // passed since the first failure, or when the client's retry budget is exhausted.
 //
 // If the outcome is unknown, Retry cancels the id. If the block turns out to have committed, Retry runs its hooks and
-// returns the commit, which has no results. With [WithID], the ids ID.2, ID.3 and so on follow an id that has aborted,
+// returns the commit, which may lack results. With [WithID], the ids ID.2, ID.3 and so on follow an id that has aborted,
 // so at most one attempt of all calls with that id commits. The reason ID_REUSED means that one of them has committed.
 func (c *Client) Retry(ctx context.Context, databases Databases, block func(context.Context, *Block) error,
 	options ...AtomicOption) (*Commit, error) {
@@ -50,7 +50,7 @@ func (c *Client) Retry(ctx context.Context, databases Databases, block func(cont
 		}
 		isTemporary := err != nil && b.isTemporary(err)
 		if b.unknown && ctx.Err() == nil {
-			commit, err = b.resolve(ctx, err)
+			commit, err = b.resolve(ctx, err, o.id != nil)
 			isTemporary = errors.Is(err, ErrAborted)
 		}
 		if err == nil {
@@ -78,15 +78,20 @@ func (c *Client) Retry(ctx context.Context, databases Databases, block func(cont
 	}
 }
 
-// resolve makes an unknown outcome final.
-func (b *Block) resolve(ctx context.Context, unknown error) (*Commit, error) {
-	switch commit, err := b.client.Cancel(ctx, b.id); {
+// resolve makes an unknown outcome final. If the application has chosen the id, the commit may be that of another call.
+// The gateway then refuses a repetition of the commit request.
+func (b *Block) resolve(ctx context.Context, unknown error, isChosen bool) (*Commit, error) {
+	commit, err := b.client.Cancel(ctx, b.id)
+	if commit != nil && isChosen {
+		commit, err = b.client.callTxn(ctx, b.sent)
+	}
+	switch {
 	case commit != nil:
 		b.scope.runHooks(ctx)
 		return commit, nil
 	case err == nil:
 		return nil, b.failure(ErrAborted, "CANCELLED", "the commit had no answer, so its id was cancelled", nil)
-	case errors.Is(err, ErrMixed) || errors.Is(err, ErrUnknown):
+	case errors.Is(err, ErrMixed) || errors.Is(err, ErrUnknown) || hasReason(err, "ID_REUSED"):
 		return nil, err
 	}
 	return nil, unknown

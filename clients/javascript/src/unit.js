@@ -92,8 +92,8 @@ export class Unit {
       callId: async (method, id, body, _, label) => {
         const preference = label ? `${label}, assent-next` : "assent-next";
         const first = performance.now();
-        const request = transport.callId(method, id, body, this.#delivery, preference);
-        const { next = [], ...answer } = await request.catch((error) => this.#resolve(id, error));
+        const send = () => transport.callId(method, id, body, this.#delivery, preference);
+        const { next = [], ...answer } = await send().catch((error) => this.#resolve(id, error, send));
         for (const { database } of [...this.#listed].reverse()) {
           const offer = next.pop();
           if (offer) database.spares.push(database.receive(this.withinMs, offer));
@@ -120,14 +120,22 @@ export class Unit {
     return Object.defineProperty(txn, "id", { get: () => reveal(this.#id), set: reveal });
   }
 
-  /** @param {string} id @param {unknown} error That of the commit request. */
-  async #resolve(id, error) {
+  /**
+   * If the application has chosen the id, its commit may be that of another call. The gateway then refuses a repetition
+   * of the commit request.
+   * @param {string} id @param {unknown} error That of the commit request.
+   * @param {() => ReturnType<Shared["transport"]["callId"]>} repeat
+   */
+  async #resolve(id, error, repeat) {
     const isInDoubt = error instanceof Unknown && error.reason !== "FORGOTTEN" && this.#delivery.possible;
     if (!isInDoubt || !this.resolvesUnknown) throw error;
-    return this.shared.transport.callId("DELETE", id).catch((outcome) => {
+    try {
+      const commit = await this.shared.transport.callId("DELETE", id);
+      return id === this.#generatedId ? commit : await repeat();
+    } catch (outcome) {
       if (outcome instanceof Aborted && outcome.reason === "ROLLED_BACK") repeatable.add(outcome);
-      throw outcome instanceof Refused ? error : outcome;
-    });
+      throw outcome instanceof Refused && outcome.reason !== "ID_REUSED" ? error : outcome;
+    }
   }
 
   get label() {

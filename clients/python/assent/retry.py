@@ -162,6 +162,19 @@ def explain_reuse(block: Block, refusal: Exception) -> Exception:
     raise Unknown(failure)
 
 
+def require_own_commit(block: Block) -> None:
+    """Repeats the commit request of an id that has committed. The gateway refuses it if another call has used the id."""
+    if block._id == block._unsent_id:
+        return
+    try:
+        block._transport.call_id("PUT", block._id, block._request)
+    except Refused as error:
+        if error.reason == "ID_REUSED":
+            raise
+        raise Unknown({"id": block._id, "reason": error.reason, "message": "this id has committed, but another call "
+                       "may have used it; repeat the call with the same id"}) from error
+
+
 class Retries:
     """The attempts of one call. Its timeout counts from the first failure, which may itself take that long."""
 
@@ -184,11 +197,14 @@ class Retries:
                 outer.has_committed |= self.current.has_committed
 
     def cancel(self, block: Block) -> bool:
-        """Returns whether the block has committed. Raises Unknown or Mixed."""
-        block.committed = block._client.cancel(block._id)
-        if block.committed is not None and (outer := current.get()) is not None:
+        """Returns whether the block has committed. Raises Unknown, Mixed, or Refused with ID_REUSED."""
+        if (commit := block._client.cancel(block._id)) is None:
+            return False
+        if (outer := current.get()) is not None:
             outer.has_committed = True
-        return block.committed is not None
+        require_own_commit(block)
+        block.committed = commit
+        return True
 
     def pause_after(self, error: Exception, is_cancelled: bool) -> float:
         """Returns the seconds until the next attempt, or raises the error for the caller."""

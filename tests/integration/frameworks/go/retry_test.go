@@ -136,6 +136,17 @@ func rival(commits bool) blockFunc {
 	}
 }
 
+func TestRetry_tells_its_own_commit_from_that_of_another_call_after_an_unknown_outcome(t *testing.T) {
+	a := openFor(t, "stdlib")
+	_, err := a.retried(forgetting(true, map[string]bool{"PUT": true}), nil, assent.WithID(rand.Text()))
+	equal(t, err, nil)
+	states, err := a.retried(forgetting(false, map[string]bool{"PUT": true}), []blockFunc{rival(true)},
+		assent.WithID(rand.Text()), assent.Within(2*time.Second))
+	fails(t, err, assent.ErrRefused, "ID_REUSED")
+	equal(t, states, "none")
+	eventually(t, "nothing stays prepared", nothingPrepared)
+}
+
 func TestRetry_returns_ID_REUSED_only_if_the_other_call_has_committed(t *testing.T) {
 	a, id := openFor(t, "stdlib"), rand.Text()
 	states, err := a.retried(client, []blockFunc{rival(false), rival(false)}, assent.WithID(id))

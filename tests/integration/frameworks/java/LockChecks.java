@@ -278,7 +278,13 @@ final class LockChecks {
         failsOnce(SystemException.class, "unknown", () -> loseAnswer("after PUT", 403));
         failsOnce(HeuristicMixedException.class, "",
                 () -> answerOnce("after PUT", 500, "{\"status\": \"mixed\", \"reason\": \"CONFLICT\"}"));
-        expect(4, "ledger", "shop");
+        Checks.equal(transfer(row, () -> loseAnswer("after PUT", 0)), 1);
+        String id = row + "-b";
+        Checks.fails(AlreadyCommittedException.class, id, () -> transfer(id, () -> {
+            rival(id, true);
+            loseAnswer("before PUT", 0);
+        }));
+        expect(5, "ledger", "shop");
     }
 
     /** Lets another call decide the id. */

@@ -306,7 +306,7 @@ describe("retry()", { concurrency: 6 }, () => {
   );
 
   test("an unknown outcome is resolved by its id, and a mixed one is not repeated", LIMIT, () =>
-    using(["pools"], async (_, sources) => {
+    using(["pools"], async (id, sources) => {
       // After a broken connection, a refusal leaves the outcome unknown at once.
       const unknown = (arrives, cancel = (send) => send()) => {
         let copies = 0;
@@ -322,6 +322,10 @@ describe("retry()", { concurrency: 6 }, () => {
       const hook = (_, txn) => txn.afterCommit(() => (hasRunHook = true));
       assert.deepEqual([await outcomeOf(unknown(true), sources, hook), hasRunHook], [["ok", 1, 1], true]);
       assert.deepEqual(await outcomeOf(unknown(false), sources), ["ok", 2, 1]);
+      assert.deepEqual(await outcomeOf(unknown(true), sources, undefined, { id }), ["ok", 1, 1]);
+      const rival = (_, txn) => clientWith().txn().put(`dc1/retried/${id}`, "").commit(txn.id);
+      const [reuse, ...rest] = await outcomeOf(unknown(false), sources, rival, { id: `${id}-b`, withinMs: 2000 });
+      assert.deepEqual([reuse.reason, ...rest], ["ID_REUSED", 1, 0]);
       const forgotten = () => reply(504, { status: "unknown", reason: "FORGOTTEN" });
       const [error, runs] = await outcomeOf(unknown(true, forgotten), sources);
       assert.ok(error instanceof Unknown && runs === 1, error);

@@ -220,6 +220,17 @@ class Retry(Case):
         self.db._budget.spent_until = time.monotonic() + 10 * DEADLINE
         self.runs_once(assent.Aborted, self.rival(False), id=fresh())
 
+    def test_retry_tells_its_own_commit_from_that_of_another_call_after_an_unknown_outcome(self):
+        with self.losing("PUT", arrives=True):
+            self.assertEqual(self.retry(id=fresh()), 1)
+
+        def outrun(t):
+            self.rival(True)(t)
+            self.enterContext(self.losing("PUT"))
+
+        error = self.runs_once(assent.Refused, outrun, id=(id := fresh()), within=2)
+        self.assertEqual((error.reason, error.id, rows(self.prefix)), ("ID_REUSED", id, []))
+
     def test_async_retry_continues_after_another_call_has_aborted_the_id(self):
         async def main():
             ledger, id, faults = await open_asyncpg("ledger"), fresh(), [lambda _: None, self.rival(False)]

@@ -463,14 +463,16 @@ final class AssentTransaction implements Transaction {
                 throw e;
             }
             try {
-                return manager.client.blocks().resolve(finalId, manager.branchTimeout);
+                boolean isConfirmed = manager.client.blocks().resolve(finalId, manager.branchTimeout);
+                // The commit of a chosen id may be that of another call. The gateway then refuses a repetition.
+                return chosenId == null ? isConfirmed : manager.client.blocks().commit(finalId, operations, List.of());
             } catch (AbortedException abort) {
                 if (abort.reason().equals("ROLLED_BACK")) {
                     abort.addSuppressed(new Failures.Repeatable("the id was cancelled after " + e.getMessage()));
                 }
                 throw abort;
             } catch (RefusedException refusal) {
-                throw e;
+                throw refusal.reason().equals("ID_REUSED") ? refusal : e;
             }
         }
     }
