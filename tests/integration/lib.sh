@@ -167,6 +167,16 @@ report_tap() {
     done < <(sed -nE 's/^ok [0-9]+ - //p; s/^ +ok [0-9]+ - (.* # (SKIP|TODO))/\1/p' <<<"$1")
 }
 
+# report_node FILE COMMAND...: runs the file's tests with Node.js, and reports each result and each nested failure.
+report_node() {
+    local file=$1 said status
+    shift
+    said=$("$@" --test-reporter=tap "$file" 2>&1)
+    status=$?
+    report_tap "$said"
+    report $status "all tests in ${file##*/} pass" "$(sed -n '/^ *not ok/,/^ *\.\.\.$/p' <<<"$said" | grep . || echo "$said")"
+}
+
 # A program against the public headers and the library that was built: build_program NAME [SOURCE...], by
 # default from the folder of the test
 build_program() {

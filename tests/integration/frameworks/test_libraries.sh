@@ -36,12 +36,7 @@ export SHOP_URL="mysql://app:sesame@localhost/bank?socketPath=$WORK/shop/socket"
 
 run() { env -C "$WORK/app" timeout $((6 * DEADLINE)) node "$@"; }
 
-node_tests() {
-    local said
-    said=$(run --test-reporter=tap "$1" 2>&1)
-    report $? "all tests in $1 pass" "$(sed -n '/^not ok/,/^  \.\.\./p' <<<"$said" | grep . || echo "$said")"
-    report_tap "$said"
-}
+node_tests() { report_node "$1" run; }
 
 go_tests() {
     local name

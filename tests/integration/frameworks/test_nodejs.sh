@@ -77,10 +77,7 @@ conforms nodejs node "$app/adapter.mjs"
 ledger_root 'CREATE DATABASE scratch OWNER app'
 shop_root 'CREATE DATABASE scratch; GRANT ALL ON scratch.* TO app@localhost'
 for file in atomic.mjs surroundings.mjs applications.mjs contexts.mjs differential.mjs distant.mjs locks.mjs; do
-    said=$(ASSENT_PROGRAM=$ASSENT KINDS='pools knex typeorm sequelize' run --test-reporter=tap $file 2>&1)
-    status=$?
-    report_tap "$said"
-    report $status "all tests in $file pass" "$(sed -n '/^not ok/,/^  \.\.\./p' <<<"$said" | grep . || echo "$said")"
+    ASSENT_PROGRAM=$ASSENT KINDS='pools knex typeorm sequelize' report_node $file run
 done
 ok 'the workers of node:cluster commit' run workers.mjs
 

@@ -27,11 +27,7 @@ javascript_seats() {
 }
 
 javascript_check_client() {
-    local said status
-    said=$(timeout $((6 * DEADLINE)) node --test-reporter=tap "$NODE_APP/library.mjs" 2>&1)
-    status=$?
-    report_tap "$said"
-    report $status 'all tests in library.mjs pass' "$(sed -n '/^not ok/,/^  \.\.\./p' <<<"$said" | grep . || echo "$said")"
+    report_node "$NODE_APP/library.mjs" timeout $((6 * DEADLINE)) node
     blocks_of service-libraries 'Call the service' js 1 | sed "s|http://127.0.0.1:7080|$GATEWAY|" >"$NODE_APP/client.js"
     check_guide_client node "$NODE_APP/client.js"
 }
