@@ -34,9 +34,10 @@ function isConflict({ code, originalCode, sqlState, sqlstate, errno = Number(ori
   return [code, originalCode, sqlState, sqlstate].some((each) => CONFLICT.test(each)) || CONFLICT_NUMBERS.includes(errno);
 }
 
-/** @param {any} error */
-function isLoss({ code, originalCode, sqlState, fatal, message }) {
-  if (sqlState && !/^(08|70100|HY000)/.test(sqlState)) return false; // A rejected login is also fatal.
+/** @param {any} error Prisma's adapter for MariaDB passes on only the `state` of its driver's error. */
+function isLoss({ code, originalCode, state, sqlState = state, fatal, message }) {
+  // A rejected login is also fatal, so a specific state decides.
+  if (/^(?!HY000)\w{5}$/.test(sqlState)) return /^(08|70100)/.test(sqlState);
   return fatal === true || LOSS.test(originalCode ?? code) || PG_LOSS.test(message);
 }
 
