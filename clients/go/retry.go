@@ -29,6 +29,7 @@ var (
 	// These are a serialization failure, a deadlock, a lock timeout, and the ways to lose or miss a connection.
 	temporaryState   = regexp.MustCompile(`^(40001|40P01|55P03|08|57P0[123])`)
 	temporaryNumbers = []int{1020, 1053, 1205, errDeadlock, 1613, 1614, 1927, 3572, 4031}
+	attemptSuffix    = regexp.MustCompile(`~attempt-[0-9]+$`)
 )
 
 // Retry is like [Client.Atomic], but runs the block again after a deadlock, a serialization failure, a lock timeout, a
@@ -36,11 +37,15 @@ var (
 // passed since the first failure, or when the client's retry budget is exhausted.
 //
 // If the outcome is unknown, Retry cancels the id. If the block turns out to have committed, Retry runs its hooks and
-// returns the commit, which may lack results. With [WithID], the ids ID.2, ID.3 and so on follow an id that has aborted,
-// so at most one attempt of all calls with that id commits. The reason ID_REUSED means that one of them has committed.
+// returns the commit, which may lack results. With [WithID], the ids ID~attempt-2, ID~attempt-3 and so on follow an id
+// that has aborted, so at most one attempt of all calls with that id commits. The reason ID_REUSED means that one of them
+// has committed. Retry refuses an id that ends with such a suffix.
 func (c *Client) Retry(ctx context.Context, databases Databases, block func(context.Context, *Block) error,
 	options ...AtomicOption) (*Commit, error) {
 	o, end, pause := optionsOf(options), time.Time{}, 10*time.Millisecond
+	if o.id != nil && attemptSuffix.MatchString(*o.id) {
+		return nil, invalid("the suffix of the id %q is reserved for later attempts; pass the id without it", *o.id)
+	}
 	o.number = new(int)
 	for ; ; pause = min(2*pause, time.Second) {
 		b := c.newBlock()
@@ -120,7 +125,7 @@ func (b *Block) takeID(ctx context.Context, o atomicOptions) error {
 	b.idKnown.Store(true)
 	for ; ; *o.number++ {
 		if b.id = *o.id; o.number != nil && *o.number > 0 {
-			b.id = fmt.Sprintf("%s.%d", *o.id, *o.number+1)
+			b.id = fmt.Sprintf("%s~attempt-%d", *o.id, *o.number+1)
 		}
 		commit, err := b.client.outcome(ctx, b.id, o.within)
 		if commit != nil {

@@ -101,7 +101,7 @@ export class Client {
    * @param {S} databases As for atomic().
    * @param {(connections: {[N in keyof S]: import("./atomic.js").Connection<S[N]>}, txn: BlockTransaction) =>
    *   T | Promise<T>} block
-   * @param {AtomicOptions} [options] If `id` has a stored abort, the next attempt uses `ID.2`, then `ID.3`, and so on.
+   * @param {AtomicOptions} [options] If `id` has a stored abort, the next attempt uses `ID~attempt-2`, and so on.
    * @returns {Promise<T>} The result of the attempt that has committed.
    */
   retry(databases, block, options = {}) {

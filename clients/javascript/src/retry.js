@@ -1,7 +1,7 @@
 // Runs a block again after a failure that has committed nothing and may not recur.
 import { atomic } from "./atomic.js";
 import { currentUnit } from "./context.js";
-import { Aborted, Refused, Unknown } from "./errors.js";
+import { Aborted, Refused, Unknown, invalid } from "./errors.js";
 import { mayRecover } from "./transient.js";
 
 const PAUSE_MS_FIRST = 10;
@@ -66,11 +66,13 @@ async function explainReuse(shared, refusal, id, hasSuccessor) {
  * @param {import("./atomic.js").AtomicOptions} options @returns {Promise<T>}
  */
 export async function retry(shared, sources, block, options) {
+  if (/~attempt-[0-9]+$/.test(options.id ?? ""))
+    throw invalid(`the suffix of the id "${options.id}" is reserved for later attempts; pass the id without it`);
   const isInner = currentUnit() !== undefined;
   let deadline;
   for (let number = 1, spreadMs = PAUSE_MS_FIRST; ; ) {
     /** @type {import("./atomic.js").Attempt} */ const attempt = {};
-    const id = number === 1 ? options.id : `${options.id}.${number}`;
+    const id = number === 1 ? options.id : `${options.id}~attempt-${number}`;
     try {
       const result = await atomic(shared, sources, block, { ...options, id }, attempt);
       shared.budget.earn();

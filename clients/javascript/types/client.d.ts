@@ -62,7 +62,7 @@ export class Client {
      * @param {S} databases As for atomic().
      * @param {(connections: {[N in keyof S]: import("./atomic.js").Connection<S[N]>}, txn: BlockTransaction) =>
      *   T | Promise<T>} block
-     * @param {AtomicOptions} [options] If `id` has a stored abort, the next attempt uses `ID.2`, then `ID.3`, and so on.
+     * @param {AtomicOptions} [options] If `id` has a stored abort, the next attempt uses `ID~attempt-2`, and so on.
      * @returns {Promise<T>} The result of the attempt that has committed.
      */
     retry<S_1 extends Record<string, object>, T_2>(databases: S_1, block: (connections: { [N_1 in keyof S_1]: import("./atomic.js").Connection<S_1[N_1]>; }, txn: BlockTransaction) => T_2 | Promise<T_2>, options?: import("./atomic.js").AtomicOptions | undefined): Promise<T_2>;

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import inspect
+import re
 import time
 from contextlib import suppress
 from dataclasses import replace
@@ -143,11 +144,13 @@ class Block(Operations):
         return open
 
     def _check_id(self, within: float) -> None:
-        """Refuses an id that has an outcome. In retry(), ID.2, ID.3 and so on follow an id that has aborted."""
+        """Refuses an id that has an outcome. In retry(), ID~attempt-2 and so on follow an id that has aborted."""
         first, numbers = self._id, self._attempt.numbers if self._attempt else {}
+        if self._attempt and re.search(r"~attempt-[0-9]+\Z", str(first)):
+            raise ValueError(f"the suffix of the id {first!r} is reserved for later attempts; pass the id without it")
         while True:
             number = numbers.get(first, 1)
-            self._id = self._id_checked = first if number == 1 else f"{first}.{number}"
+            self._id = self._id_checked = first if number == 1 else f"{first}~attempt-{number}"
             try:
                 return refuse_reuse(self._client, self._id, within)
             except Aborted:

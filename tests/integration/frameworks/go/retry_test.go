@@ -117,7 +117,11 @@ func TestRetry_numbers_an_id_after_each_stored_abort_and_commits_it_once(t *test
 	states, err := a.retried(client, []blockFunc{a.raising("40001"), changing, changing}, assent.WithID(id))
 	equal(t, []any{states, err}, []any{"none none none all", nil})
 	states, err = a.retried(client, nil, assent.WithID(id))
-	equal(t, []any{states, fails(t, err, assent.ErrRefused, "ID_REUSED").ID}, []any{"", id + ".3"})
+	equal(t, []any{states, fails(t, err, assent.ErrRefused, "ID_REUSED").ID}, []any{"", id + "~attempt-3"})
+	states, err = a.retried(client, nil, assent.WithID(id+".3"))
+	equal(t, []any{states, err}, []any{"all", nil})
+	_, err = a.retried(client, nil, assent.WithID(id+"~attempt-3"))
+	fails(t, err, assent.ErrRefused, "INVALID")
 }
 
 // rival lets another call decide the block's id.
@@ -151,7 +155,7 @@ func TestRetry_returns_ID_REUSED_only_if_the_other_call_has_committed(t *testing
 	a, id := openFor(t, "stdlib"), rand.Text()
 	states, err := a.retried(client, []blockFunc{rival(false), rival(false)}, assent.WithID(id))
 	equal(t, []any{states, err}, []any{"none none all", nil})
-	equal(t, must(client.Outcome(ctx, id+".3")) != nil, true)
+	equal(t, must(client.Outcome(ctx, id+"~attempt-3")) != nil, true)
 	states, err = a.retried(client, []blockFunc{rival(true)}, assent.WithID(id+"-b"))
 	equal(t, []any{states, fails(t, err, assent.ErrRefused, "ID_REUSED").ID}, []any{"none", id + "-b"})
 	for _, lookup := range []struct {

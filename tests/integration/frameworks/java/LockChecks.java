@@ -301,7 +301,8 @@ final class LockChecks {
 
     private void rivals() throws Exception {
         Checks.equal(transfer(row, () -> rival(row, false)), 2);
-        Checks.equal(Checks.fails(AlreadyCommittedException.class, "", () -> transfer(row, () -> { })).id(), row + ".2");
+        Checks.equal(Checks.fails(AlreadyCommittedException.class, "", () -> transfer(row, () -> { })).id(),
+                row + "~attempt-2");
         String id = row + "-b";
         Checks.equal(Checks.fails(AlreadyCommittedException.class, "", () -> transfer(id, () -> rival(id, true))).id(), id);
         failsAtLookup(SystemException.class, 404, "unknown", "NOT_FOUND");
@@ -325,10 +326,12 @@ final class LockChecks {
         String id = row + "-b";
         Bank.CLIENT.cancel(id);
         Checks.equal(transfer(id, () -> loseAnswer("before PUT", 0)), 2);
-        Checks.fails(AbortedException.class, "ROLLED_BACK", () -> Bank.CLIENT.outcome(id + ".2"));
-        Checks.fails(RollbackException.class, "under the id " + id + ".3", () -> transfer(id, () -> { }));
+        Checks.fails(AbortedException.class, "ROLLED_BACK", () -> Bank.CLIENT.outcome(id + "~attempt-2"));
+        Checks.fails(RollbackException.class, "under the id " + id + "~attempt-3", () -> transfer(id, () -> { }));
         Checks.equal(runs.get(), 0);
-        expect(2, "ledger", "shop");
+        Checks.equal(transfer(id + ".3", () -> { }), 1);
+        Checks.fails(IllegalArgumentException.class, "reserved", () -> transfer(id + "~attempt-3", () -> { }));
+        expect(3, "ledger", "shop");
     }
 
     private void limits() throws Exception {

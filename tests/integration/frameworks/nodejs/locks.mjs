@@ -19,7 +19,8 @@ const hooks = [];
 const realFetch = globalThis.fetch;
 globalThis.fetch = async (url, init) => {
   const [, index, path] = /\/client(\d+)(.*)/.exec(url);
-  return hooks[index](`${init.method} ${path}`, () => realFetch(process.env.GATEWAY + path, init), init.body);
+  const send = (body = init.body) => realFetch(process.env.GATEWAY + path, { ...init, body });
+  return hooks[index](`${init.method} ${path}`, send, init.body);
 };
 
 function clientWith(around = (_, send) => send(), options = {}) {
@@ -141,7 +142,10 @@ describe("deadlocks", { concurrency: 6 }, () => {
     using(["pools", "pools"], async (row, older, younger) => {
       await sql(observers.ledger, "CREATE TABLE ticket (id text UNIQUE INITIALLY DEFERRED)");
       const [db, started, locked] = [clientWith(), meeting(), meeting()];
-      const first = db.atomic(older, async ({ ledger, shop }) => {
+      // The blocks begin within milliseconds, so the delay of a report could make the first one seem younger.
+      const aged = (body) => JSON.stringify({ ...JSON.parse(body), age_ms: PATIENT_MS });
+      const senior = clientWith((step, send, body) => send(step === "POST /v1/blocks" ? aged(body) : body));
+      const first = senior.atomic(older, async ({ ledger, shop }) => {
         await sql(ledger, "INSERT INTO ticket VALUES ('one')");
         await add(ledger, row);
         await started();
@@ -244,7 +248,7 @@ describe("time limits", { concurrency: 6 }, () => {
   test("the time limit has no effect after the commit request", LIMIT, () =>
     using(["pools"], async (row, sources) => {
       for (let timeLimitMs = 200, isSent = false; !isSent; timeLimitMs *= 2) {
-        const db = clientWith((step, send) => (step.startsWith("PUT") ? sleep(timeLimitMs, (isSent = true)).then(send) : send()));
+        const db = clientWith((step, send) => (step.startsWith("PUT") ? sleep(timeLimitMs, (isSent = true)).then(() => send()) : send()));
         const options = { timeLimitMs, withinMs: PATIENT_MS };
         await db.atomic(sources, ({ shop }) => add(shop, row), options).catch((error) => assert.ok(!isSent, error));
       }
@@ -282,6 +286,8 @@ describe("retry()", { concurrency: 6 }, () => {
         const signal = (errno) => ({ shop }) => sql(shop, `SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = ${errno}`);
         const faults = ["40001", "55P03"].map((code) => ({ ledger }) => failWith(ledger, code));
         faults.push(signal(1205), ({ ledger }) => sql(ledger, "SELECT pg_terminate_backend(pg_backend_pid())"));
+        const kill = ({ shop }) => sql(shop, "KILL CONNECTION_ID()");
+        faults.push((handles) => kill(handles).catch(() => sleep(100)).then(() => sql(handles.shop, "SELECT 1")), kill);
         for (const fault of faults) assert.deepEqual(await outcomeOf(db, sources, fault), ["ok", 2, 1], `${fault}`);
         const own = Object.assign(new Error("the application's"), { code: "ECONNREFUSED" });
         assert.deepEqual(await outcomeOf(db, sources, () => Promise.reject(own)), [own, 1, 0]);
@@ -344,9 +350,12 @@ describe("retry()", { concurrency: 6 }, () => {
       await db.cancel(options.id);
       const change = async (_, txn) => (await txn.get(`dc1/retried/${id}`), db.txn().put(`dc1/retried/${id}`, "").commit());
       assert.deepEqual(await outcomeOf(db, sources, change, options), ["ok", 2, 1]);
-      await assert.rejects(db.outcome(`${options.id}.2`), Aborted);
+      await assert.rejects(db.outcome(`${options.id}~attempt-2`), Aborted);
       const [error, runs] = await outcomeOf(db, sources, undefined, options);
-      assert.deepEqual([error.reason, error.id, runs], ["ID_REUSED", `${options.id}.3`, 0]);
+      assert.deepEqual([error.reason, error.id, runs], ["ID_REUSED", `${options.id}~attempt-3`, 0]);
+      assert.deepEqual(await outcomeOf(db, sources, undefined, { id: `${options.id}.3` }), ["ok", 1, 1]);
+      const [refusal, ...rest] = await outcomeOf(db, sources, undefined, { id: error.id });
+      assert.deepEqual([refusal.reason, ...rest], ["INVALID", 0, 0]);
     }),
   );
 
@@ -358,7 +367,7 @@ describe("retry()", { concurrency: 6 }, () => {
         await (commits ? commit : assert.rejects(commit, Aborted));
       };
       assert.deepEqual(await outcomeOf(db, sources, rival(false), { id }), ["ok", 2, 1]);
-      assert.ok(await db.outcome(`${id}.2`));
+      assert.ok(await db.outcome(`${id}~attempt-2`));
       const [error, ...rest] = await outcomeOf(db, sources, rival(true), { id: `${id}-b` });
       assert.deepEqual([error.reason, error.id, ...rest], ["ID_REUSED", `${id}-b`, 1, 0]);
       const [abort, runs] = await outcomeOf(db, sources, (_, txn) => (txn.id = id));

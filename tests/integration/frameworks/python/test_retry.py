@@ -196,10 +196,13 @@ class Retry(Case):
             options = {"id": id} if is_argument else {"run": lambda t, name, statement, id=id: (
                 setattr(t, "id", id), execute(self.c[name], statement))}
             self.commits(4, CONFLICTS[0], change, change, **options)
-            self.assertIsNotNone(self.db.outcome(f"{id}.3"))
-            with self.assertRaisesRegex(assent.Refused, rf"ID_REUSED.*{id}\.3"):
+            self.assertIsNotNone(self.db.outcome(f"{id}~attempt-3"))
+            with self.assertRaisesRegex(assent.Refused, rf"ID_REUSED.*{id}~attempt-3"):
                 self.retry(**options)
             self.assertEqual(rows(self.prefix), [])
+        self.commits(1, id=f"{id}.3")
+        with self.assertRaisesRegex(ValueError, "reserved"):
+            self.retry(id=f"{id}~attempt-3")
 
     def rival(self, commits):
         """Returns a fault in which another call decides the block's id."""
@@ -210,7 +213,7 @@ class Retry(Case):
 
     def test_retry_raises_id_reused_only_if_the_other_call_has_committed(self):
         self.commits(3, self.rival(False), self.rival(False), id=(id := fresh()))
-        self.assertIsNotNone(self.db.outcome(f"{id}.3"))
+        self.assertIsNotNone(self.db.outcome(f"{id}~attempt-3"))
         error = self.runs_once(assent.Refused, self.rival(True), id=(id := fresh()))
         self.assertEqual((error.reason, error.id, rows(self.prefix)), ("ID_REUSED", id, []))
         for lookup, kind in ((None, assent.Unknown), (failure(assent.Refused, "DENIED"), assent.Unknown),
@@ -242,7 +245,7 @@ class Retry(Case):
             async with assent.AsyncClient(GATEWAY, timeout=DEADLINE) as own:
                 await own.retry(lambda: own.atomic(ledger=ledger, id=id), work)
             await ledger.close()
-            self.assertEqual(rows(id), [".2"])
+            self.assertEqual(rows(id), ["~attempt-2"])
         asyncio.run(main())
 
     def test_django_replaces_a_connection_that_was_lost_before_the_block(self):

@@ -158,8 +158,9 @@ public final class AssentTransactionManager
 
     /**
      * Does the same as {@link #retry(Callable)} under an idempotency key. If the key has a stored abort, the next attempt
-     * uses {@code ID.2}, then {@code ID.3}, and so on.
+     * uses {@code ID~attempt-2}, then {@code ID~attempt-3}, and so on.
      *
+     * @throws IllegalArgumentException if the key ends with such a suffix
      * @throws AlreadyCommittedException if another call has committed under one of these keys
      * @throws NotSupportedException if the thread already has a transaction
      */

@@ -32,6 +32,10 @@ final class Retries {
 
     /** The id is null unless the caller has chosen one. */
     <T> T run(String id, Callable<T> work) throws Exception {
+        if (id != null && id.matches(".*~attempt-[0-9]+")) {
+            throw new IllegalArgumentException(
+                    "the suffix of the id " + id + " is reserved for later attempts; pass the id without it");
+        }
         Long deadlineNanos = null;
         int number = 1;
         for (long spreadNanos = PAUSE_FIRST;; spreadNanos = Math.min(2 * spreadNanos, PAUSE_MAX)) {
@@ -66,7 +70,7 @@ final class Retries {
     }
 
     private static String numbered(String id, int number) {
-        return number == 1 ? id : id + "." + number;
+        return number == 1 ? id : id + "~attempt-" + number;
     }
 
     /** Only a stored abort ends the use of an id, so all calls with one id meet at the same place in its sequence. */
