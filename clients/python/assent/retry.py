@@ -163,7 +163,7 @@ def explain_reuse(block: Block, refusal: Exception) -> Exception:
 
 
 def require_own_commit(block: Block) -> None:
-    """Repeats the commit request of an id that has committed. The gateway refuses it if another call has used the id."""
+    """Repeats the commit request of an id that has committed. The gateway refuses it for another call's commit."""
     if block._id == block._unsent_id:
         return
     try:
