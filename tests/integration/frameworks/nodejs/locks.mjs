@@ -168,7 +168,7 @@ describe("deadlocks", { concurrency: 6 }, () => {
     using(["pools", "pools"], async (row, ...sets) => {
       const [reports, locked, reported] = [[], meeting(), meeting()];
       const db = clientWith(async (step, send, body) => {
-        if (step !== "POST /v1/blocks" || !JSON.parse(body).label) return send();
+        if (step !== "POST /v1/blocks") return send();
         const report = JSON.parse(body);
         if (reports.push(report) === 2) return reply(503, {});
         const response = await send();
@@ -176,7 +176,7 @@ describe("deadlocks", { concurrency: 6 }, () => {
         if (reports.length === 6) reported();
         return response;
       });
-      const holder = db.atomic(sets[0], ({ shop }) => add(shop, row).then(locked).then(reported));
+      const holder = clientWith().atomic(sets[0], ({ shop }) => add(shop, row).then(locked).then(reported));
       await locked();
       await db.atomic(sets[1], ({ ledger, shop }, txn) => (txn.label("waiter"), add(ledger, row).then(() => add(shop, row))));
       await holder;
@@ -184,7 +184,8 @@ describe("deadlocks", { concurrency: 6 }, () => {
       const { token } = reports[0].answer;
       assert.ok(token, reports[0].answer.message);
       assert.deepEqual(reports.slice(0, 3).map((report) => report.token), [undefined, token, token]);
-      const { age_ms: age, sessions } = reports.at(-1);
+      const { age_ms: age, label, sessions } = reports.at(-1);
+      assert.equal(label, "waiter");
       assert.ok(age > 1000 && sessions.length === NAMES.length && sessions.every((each) => each.session && each.branch));
     }),
   );
