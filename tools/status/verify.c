@@ -11,6 +11,7 @@
 
 #include "clients/c/admin.h"
 #include "lib/system/clock.h"
+#include "tools/common/everywhere.h"
 #include "tools/common/range.h"
 #include "tools/status/cluster_state.h"
 
@@ -386,12 +387,23 @@ static void run_step(struct pass *p, struct bytes end)
         usleep((useconds_t)MIN(due_us - now_us, PAUSE_US));
 }
 
+/* Commits can have timestamps ahead of this host's clock, for example just after a map change. The
+ * first snapshot must include them. */
+static void catch_up(const struct verify *v)
+{
+    struct blob *prefix = blob_new(v->prefix);
+    everywhere_read(v->db, &(struct everywhere){.n = 1, .prefix = &prefix, .away = v->failed},
+                    &(assent_read_options){.level = ASSENT_EVENTUAL});
+    blob_unref(prefix);
+}
+
 bool verify_run(struct verify *v)
 {
     struct pass p = {.v = v, .page_keys = 1};
     struct writer end = {0};
     if (!admin_learn_map(v->db, v->timeout_ms))
         return false;
+    catch_up(v);
     command_range_after(v->prefix, &end);
     if (v->prefix.len == 0)
         writer_u8(&p.key, 0);

@@ -56,5 +56,7 @@ token=$("$ASSENT" get -o json --level session k | jq -r .read.token)
 ok 'another process accepts a session token' eventually prints '^1$' get --token "$token" k
 start dc3-p
 connected
+ok 'a new key is written' eventually "$ASSENT" put new 1
+ok 'verify compares it' eventually prints '^equal: 1 key compared' verify --timeout 1m new
 for i in 1 2 3; do ok "backup $i does not wait for time to catch up" eventually timeout "$DEADLINE" "$ASSENT" backup "$WORK/backups"; done
 finish
