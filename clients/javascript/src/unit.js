@@ -129,10 +129,12 @@ export class Unit {
   async #resolve(id, error, repeat) {
     const isInDoubt = error instanceof Unknown && error.reason !== "FORGOTTEN" && this.#delivery.possible;
     if (!isInDoubt || !this.resolvesUnknown) throw error;
+    let commit;
     try {
-      const commit = await this.shared.transport.callId("DELETE", id);
+      commit = await this.shared.transport.callId("DELETE", id);
       return id === this.#generatedId ? commit : await repeat();
     } catch (outcome) {
+      if (outcome instanceof Aborted && commit) throw error; // The cluster has lost the commit's record.
       if (outcome instanceof Aborted && outcome.reason === "ROLLED_BACK") repeatable.add(outcome);
       throw outcome instanceof Refused && outcome.reason !== "ID_REUSED" ? error : outcome;
     }

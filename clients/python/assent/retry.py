@@ -168,7 +168,7 @@ def require_own_commit(block: Block) -> None:
         return
     try:
         block._transport.call_id("PUT", block._id, block._request)
-    except Refused as error:
+    except (Aborted, Refused) as error:  # An abort shows only that the cluster has lost the commit's record.
         if error.reason == "ID_REUSED":
             raise
         raise Unknown({"id": block._id, "reason": error.reason, "message": "this id has committed, but another call "

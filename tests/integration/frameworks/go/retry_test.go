@@ -151,6 +151,23 @@ func TestRetry_tells_its_own_commit_from_that_of_another_call_after_an_unknown_o
 	eventually(t, "nothing stays prepared", nothingPrepared)
 }
 
+func TestRetry_believes_no_abort_after_it_has_seen_the_id_committed(t *testing.T) {
+	answers := []string{`{"status": "unknown", "reason": "FORGOTTEN"}`, `{"status": "aborted", "reason": "CONFLICT"}`}
+	statuses := []int{http.StatusGatewayTimeout, http.StatusConflict}
+	sent := 0
+	forgetful := intercepted(func(r *http.Request, next http.RoundTripper) (*http.Response, error) {
+		if r.Method != http.MethodPut || sent == len(answers) {
+			return next.RoundTrip(r)
+		}
+		must(next.RoundTrip(r)).Body.Close()
+		sent++
+		return &http.Response{StatusCode: statuses[sent-1], Body: io.NopCloser(strings.NewReader(answers[sent-1]))}, nil
+	})
+	_, err := openFor(t, "stdlib").retried(forgetful, nil, assent.WithID(rand.Text()))
+	fails(t, err, assent.ErrUnknown, "FORGOTTEN")
+	equal(t, sent, len(answers))
+}
+
 func TestRetry_returns_ID_REUSED_only_if_the_other_call_has_committed(t *testing.T) {
 	a, id := openFor(t, "stdlib"), rand.Text()
 	states, err := a.retried(client, []blockFunc{rival(false), rival(false)}, assent.WithID(id))

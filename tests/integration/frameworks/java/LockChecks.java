@@ -284,7 +284,20 @@ final class LockChecks {
             rival(id, true);
             loseAnswer("before PUT", 0);
         }));
-        expect(5, "ledger", "shop");
+        Checks.fails(SystemException.class, "unknown", () -> transfer(row + "-c", this::abortAfterCancel));
+        expect(6, "ledger", "shop");
+    }
+
+    /** The cancel finds the id committed, but the repeated commit request is answered with an abort. */
+    private void abortAfterCancel() {
+        loseAnswer("after PUT", 0);
+        var losing = relay.hook;
+        relay.hook = (step, path) -> {
+            if (step.equals("after DELETE")) {
+                answerOnce("before PUT", 409, "{\"status\": \"aborted\", \"reason\": \"ROLLED_BACK\"}");
+            }
+            return losing.at(step, path);
+        };
     }
 
     /** Lets another call decide the id. */

@@ -315,11 +315,12 @@ describe("retry()", { concurrency: 6 }, () => {
   test("an unknown outcome is resolved by its id, and a mixed one is not repeated", LIMIT, () =>
     using(["pools"], async (id, sources) => {
       // After a broken connection, a refusal leaves the outcome unknown at once.
-      const unknown = (arrives, cancel = (send) => send()) => {
+      const unknown = (arrives, cancel = (send) => send(), repeat = (send) => send()) => {
         let copies = 0;
         return clientWith(async (step, send) => {
           if (step.startsWith("DELETE")) return cancel(send);
-          if (!step.startsWith("PUT") || ++copies > 2) return send();
+          if (!step.startsWith("PUT")) return send();
+          if (++copies > 2) return copies === 3 ? repeat(send) : send();
           if (copies === 2) return reply(403, { status: "refused", reason: "DENIED" });
           if (arrives) await send();
           throw new Error("the connection broke");
@@ -333,6 +334,9 @@ describe("retry()", { concurrency: 6 }, () => {
       const rival = (_, txn) => clientWith().txn().put(`dc1/retried/${id}`, "").commit(txn.id);
       const [reuse, ...rest] = await outcomeOf(unknown(false), sources, rival, { id: `${id}-b`, withinMs: 2000 });
       assert.deepEqual([reuse.reason, ...rest], ["ID_REUSED", 1, 0]);
+      const aborted = () => reply(409, { status: "aborted", reason: "ROLLED_BACK" });
+      const [doubt, ...once] = await outcomeOf(unknown(true, undefined, aborted), sources, undefined, { id: `${id}-c` });
+      assert.deepEqual([doubt instanceof Unknown, ...once], [true, 1, 1]);
       const forgotten = () => reply(504, { status: "unknown", reason: "FORGOTTEN" });
       const [error, runs] = await outcomeOf(unknown(true, forgotten), sources);
       assert.ok(error instanceof Unknown && runs === 1, error);

@@ -234,6 +234,19 @@ class Retry(Case):
         error = self.runs_once(assent.Refused, outrun, id=(id := fresh()), within=2)
         self.assertEqual((error.reason, error.id, rows(self.prefix)), ("ID_REUSED", id, []))
 
+    def test_retry_believes_no_abort_after_it_has_seen_the_id_committed(self):
+        abort = failure(assent.Aborted, "CONFLICT")
+        call, has_cancelled = Transport.call_id, []
+
+        def call_id(transport, method, *rest, **named):
+            if method == "PUT" and has_cancelled == [True]:
+                raise abort
+            has_cancelled.extend([True] * (method == "DELETE"))
+            return call(transport, method, *rest, **named)
+
+        with mock.patch.object(Transport, "call_id", call_id), self.losing("PUT", arrives=True):
+            self.assertIs(self.runs_once(assent.Unknown, id=fresh()).__cause__, abort)
+
     def test_async_retry_continues_after_another_call_has_aborted_the_id(self):
         async def main():
             ledger, id, faults = await open_asyncpg("ledger"), fresh(), [lambda _: None, self.rival(False)]

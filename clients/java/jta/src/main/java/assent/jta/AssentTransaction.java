@@ -462,11 +462,16 @@ final class AssentTransaction implements Transaction {
             if (!resolvesUnknown || e.reason().equals("FORGOTTEN") || Thread.currentThread().isInterrupted()) {
                 throw e;
             }
+            boolean hasCommitted = false;
             try {
                 boolean isConfirmed = manager.client.blocks().resolve(finalId, manager.branchTimeout);
+                hasCommitted = true;
                 // The commit of a chosen id may be that of another call. The gateway then refuses a repetition.
                 return chosenId == null ? isConfirmed : manager.client.blocks().commit(finalId, operations, List.of());
             } catch (AbortedException abort) {
+                if (hasCommitted) {
+                    throw e; // The cluster has lost the commit's record.
+                }
                 if (abort.reason().equals("ROLLED_BACK")) {
                     abort.addSuppressed(new Failures.Repeatable("the id was cancelled after " + e.getMessage()));
                 }
