@@ -121,7 +121,7 @@ is 'the guide shows that command' "$told" "$(block 'Replace a lost volume' sh 2)
 ok 'the pod becomes ready' all_ready
 is 'with a new participant that has the data' "$(admin get hello --at dc2-p2)" world
 is_refreshed() { secret assent-credentials gateway | grep -qvxFf bank.credentials; }
-ok 'the Secret gets credentials with the new nodes' eventually is_refreshed
+ok 'the Secret gets credentials with the new nodes' eventually is_refreshed || kubectl logs deploy/assent-admin
 
 ok "a database's participant loses its volume" kubectl delete pvc/data-assent-ledger-0 pod/assent-ledger-0
 eventually shows 'assent node replace ledger' kubectl logs assent-ledger-0
