@@ -22,9 +22,14 @@ install_nodejs_libraries() {
     } | grep -vE "$unused")
     cache=$LIBRARY_CACHE/nodejs-$(cksum <<<"${wanted[*]}" | cut -d' ' -f1)
     mkdir -p "$cache" "$WORK/app/node_modules" || return
-    [ -e "$cache/installed" ] || flock "$cache" npm install --no-audit --no-fund --no-update-notifier --ignore-scripts \
-        --prefix "$cache" "${wanted[@]}" || return
-    touch "$cache/installed" && ln -s "$cache/node_modules" "$WORK/node_modules" &&
+    # shellcheck disable=SC2094 # The directory is opened only as a lock.
+    [ -e "$cache/installed" ] || (
+        # An interrupted installation leaves incomplete packages, which npm would keep.
+        flock 9 && [ -e "$cache/installed" ] && exit
+        find "$cache" -mindepth 1 -delete && npm install --no-audit --no-fund --no-update-notifier --ignore-scripts \
+            --prefix "$cache" "${wanted[@]}" && touch "$cache/installed"
+    ) 9<"$cache" || return
+    ln -s "$cache/node_modules" "$WORK/node_modules" &&
         cp -r clients/javascript "$WORK/app/node_modules/assent-client" &&
         cp examples/libraries/nodejs/*.* tests/integration/frameworks/nodejs/* "$WORK/app" || return
     tee -a "$WORK/app/ledger.prisma" <"$WORK/app/memo.prisma" >>"$WORK/app/shop.prisma" || return

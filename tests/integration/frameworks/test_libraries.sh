@@ -36,8 +36,6 @@ export SHOP_URL="mysql://app:sesame@localhost/bank?socketPath=$WORK/shop/socket"
 
 run() { env -C "$WORK/app" timeout $((6 * DEADLINE)) node "$@"; }
 
-node_tests() { report_node "$1" run; }
-
 go_tests() {
     local name
     for name in $("$WORK/go/suite/suite" -test.list "$1"); do
@@ -61,12 +59,12 @@ if uses gorm; then
 fi
 
 if uses "$IN_NODEJS"; then
-    DATABASES=${attached_in-$DATABASES} node_tests attached.mjs
-    node_tests attached-differential.mjs
-    KINDS=$(grep -oE "$IN_NODEJS" <<<"$LIBRARIES" | xargs) node_tests distant.mjs
-    KINDS=$(grep -oE "$IN_NODEJS" <<<"$LIBRARIES" | xargs) node_tests locks.mjs
-    [ -z "${WITH_PLUGINS-}" ] || ! uses prisma || node_tests prisma-plugins.mjs
-    [ -z "${WITH_PLUGINS-}" ] || ! uses 'prisma|drizzle' || node_tests nestjs.mjs
+    DATABASES=${attached_in-$DATABASES} report_node attached.mjs run
+    report_node attached-differential.mjs run
+    KINDS=$(grep -oE "$IN_NODEJS" <<<"$LIBRARIES" | xargs) report_node distant.mjs run
+    KINDS=$(grep -oE "$IN_NODEJS" <<<"$LIBRARIES" | xargs) report_node locks.mjs run
+    [ -z "${WITH_PLUGINS-}" ] || ! uses prisma || report_node prisma-plugins.mjs run
+    [ -z "${WITH_PLUGINS-}" ] || ! uses 'prisma|drizzle' || report_node nestjs.mjs run
     conforms nodejs node "$WORK/app/adapter.mjs"
 fi
 if uses "$IN_GO"; then
