@@ -531,6 +531,7 @@
     X(AUDIT_TRUSTS_BRANCH_ROW, "the row that precedes a branch's commit is taken for that commit") \
     X(AUDIT_KEEPS_ID_ROW, "the row of an id outlives the rollback of its part") \
     X(AUDIT_IGNORES_PRUNING, "a part whose row has been deleted counts as rolled back") \
+    X(FAILED_LOOKUP_IS_A_LOSS, "an inherited part counts as lost while its database is down") \
     X(OPEN_QUESTION_WAITS, "an open question about a listed orphan is repeated after ten scans") \
     X(OVERDUE_BRANCH_WAITS, "a restart begins the timeout of an abandoned branch again")
 

@@ -32,6 +32,10 @@ static void each_situation_has_its_report(void **state)
         {FACT_MAY_BE_LOST, REPORT_AFTER_LOOKUP, REPORT_UNKNOWN},
         {FACT_MAY_BE_INHERITED, REPORT_PENDING, REPORT_PENDING},
         {FACT_MAY_BE_INHERITED | FACT_JOURNAL_COMPLETE, REPORT_AFTER_LOOKUP, REPORT_PENDING},
+        {FACT_LOOKUP_FAILED | FACT_MAY_BE_INHERITED | FACT_JOURNAL_COMPLETE, REPORT_PENDING,
+         REPORT_PENDING},
+        {FACT_LOOKUP_FAILED | FACT_MAY_BE_LOST, REPORT_UNKNOWN, REPORT_UNKNOWN},
+        {FACT_LOOKUP_FAILED | DAMAGED_GROUP, REPORT_UNKNOWN, REPORT_NOT_APPLIED},
         {FACT_LOOKED_UP, REPORT_UNKNOWN, REPORT_UNKNOWN},
         {FACT_LOOKED_UP | FACT_ID_IN_JOURNAL, REPORT_APPLIED, REPORT_APPLIED},
     };
@@ -56,7 +60,8 @@ static void every_report_has_its_evidence(void **state)
         if (report == REPORT_APPLIED && (facts & doubts) != 0)
             assert_true(facts & (FACT_FINISHED | FACT_ID_IN_JOURNAL));
         if (report == REPORT_AFTER_LOOKUP) /* A question needs at most one lookup. */
-            assert_int_equal(facts & (FACT_HAS_ID | FACT_LOOKED_UP), FACT_HAS_ID);
+            assert_int_equal(facts & (FACT_HAS_ID | FACT_LOOKED_UP | FACT_LOOKUP_FAILED),
+                             FACT_HAS_ID);
     }
 }
 

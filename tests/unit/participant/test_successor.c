@@ -23,6 +23,7 @@ static struct {
     struct client client;
     uint64_t transactions;
     node_id stuck;        /* No commit of this participant reaches its server. */
+    int failing_lookups;  /* The server fails this many more lookups. */
     assent_status answer; /* The first final answer of the standby to a read. */
     struct txid txid;     /* This and the next two describe the last transaction. */
     struct participants participants;
@@ -34,7 +35,12 @@ static void answer(void *arg)
 {
     struct job *job = arg;
     struct process *p = &bed.process[job->connection];
-    server_execute(p->server, p->id, job);
+    if (job->kind == JOB_LOOKUP && world.failing_lookups > 0) {
+        world.failing_lookups--;
+        job_fail(job, ASSENT_UNREACHABLE, "the server is down");
+    } else {
+        server_execute(p->server, p->id, job);
+    }
     testbed_return(p, job);
 }
 
@@ -198,6 +204,29 @@ static void a_part_that_was_rolled_back_is_never_confirmed(void **state)
     assert_false(tells_truth_about_rollback(MUTANT_AUDIT_KEEPS_ID_ROW));
 }
 
+static assent_status answer_after_failed_lookups(enum mutant mutant)
+{
+    start(SERVER_POSTGRESQL, mutant);
+    commit(SHOP, &caller);
+    machine_crash(rig_machine(FIRST_OWNER), DISKS_LOSE_PROCESS);
+    sim_run_for(&rig.sim, 10 * SECOND_US);
+    world.failing_lookups = 3;
+    for (int i = 0; i < 10; i++) {
+        ask_standby();
+        sim_run_for(&rig.sim, 100 * MS);
+    }
+    assert_int_equal(world.failing_lookups, 0);
+    stop();
+    return world.answer;
+}
+
+static void an_inherited_part_is_pending_while_its_database_is_down(void **state)
+{
+    (void)state;
+    assert_int_equal(answer_after_failed_lookups(MUTANT_NONE), ASSENT_OK);
+    assert_int_equal(answer_after_failed_lookups(MUTANT_FAILED_LOOKUP_IS_A_LOSS), ASSENT_UNKNOWN);
+}
+
 /* One participant cannot finish a transaction for 80 s, while the ledger commits others. The
  * coordinators then restart, and forget who has acknowledged it. */
 static uint64_t warnings_after_long_wait(node_id stuck, enum mutant mutant)
@@ -285,6 +314,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_part_that_was_rolled_back_is_never_confirmed),
+        cmocka_unit_test(an_inherited_part_is_pending_while_its_database_is_down),
         cmocka_unit_test(a_deleted_row_is_not_taken_for_a_rollback),
         cmocka_unit_test(an_open_question_is_repeated_although_its_orphan_is_listed),
         cmocka_unit_test(only_a_branch_that_is_long_overdue_gets_a_short_timeout),

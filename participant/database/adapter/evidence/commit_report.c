@@ -21,13 +21,14 @@ static const struct report_case {
     {FACT_FINISHED, FACT_DISCARDED, REPORT_APPLIED},
 
     /* Only the journal can show that another owner's part is there. */
-    {FACT_MAY_BE_INHERITED | FACT_JOURNAL_COMPLETE | FACT_HAS_ID, 0, REPORT_AFTER_LOOKUP},
+    {FACT_MAY_BE_INHERITED | FACT_JOURNAL_COMPLETE | FACT_HAS_ID, FACT_LOOKUP_FAILED,
+     REPORT_AFTER_LOOKUP},
     {FACT_MAY_BE_INHERITED, FACT_MAY_BE_LOST, REPORT_PENDING},
 
     /* The participant has voted for it, so it has finished if the adapter no longer has it. */
     {0, FACT_DISCARDED | FACT_HEURISTIC | FACT_MAY_BE_LOST, REPORT_APPLIED},
 
-    {FACT_HAS_ID, 0, REPORT_AFTER_LOOKUP},
+    {FACT_HAS_ID, FACT_LOOKUP_FAILED, REPORT_AFTER_LOOKUP},
     {0, 0, REPORT_UNKNOWN},
 };
 

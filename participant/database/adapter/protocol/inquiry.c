@@ -139,18 +139,23 @@ static void report(struct adapter *a, const struct txid *txid, const struct aske
     }
 }
 
-void inquiry_commit(struct adapter *a, const struct txid *txid, const struct asker *asker)
+static unsigned facts_of_commit(const struct adapter *a, const struct txid *txid,
+                                const struct asker *asker)
 {
     const struct transaction *t = transactions_find(a, txid);
-    unsigned facts = FACT_UNFINISHED;
     if (MUTANT(SQL_CLIENT_HURRIES))
         t = NULL;
     if (t == NULL)
-        facts = facts_of_ended(a, txid);
-    else if (t->state == TXN_FINISHED)
-        facts = FACT_FINISHED | fact_if(restore_point_undid(a, t), FACT_DISCARDED) |
-                fact_if(!idempotency_is_unharmed(t, &asker->id), FACT_MEMBER_HARMED);
-    report(a, txid, asker, facts, NULL);
+        return facts_of_ended(a, txid);
+    if (t->state != TXN_FINISHED)
+        return FACT_UNFINISHED;
+    return FACT_FINISHED | fact_if(restore_point_undid(a, t), FACT_DISCARDED) |
+           fact_if(!idempotency_is_unharmed(t, &asker->id), FACT_MEMBER_HARMED);
+}
+
+void inquiry_commit(struct adapter *a, const struct txid *txid, const struct asker *asker)
+{
+    report(a, txid, asker, facts_of_commit(a, txid, asker), NULL);
 }
 
 static void report_lookup(struct adapter *a, const struct id_question *question,
@@ -158,9 +163,12 @@ static void report_lookup(struct adapter *a, const struct id_question *question,
 {
     const struct sql_evidence *evidence = &job_lookup(found)->evidence;
     const bool good = found->status == ASSENT_OK;
-    const unsigned facts =
-        FACT_LOOKED_UP | fact_if(good && evidence->undone, FACT_MEMBER_HARMED) |
-        fact_if(good && found->journaled && evidence->state != SQL_ID_ABSENT, FACT_ID_IN_JOURNAL);
+    unsigned facts =
+        good ? FACT_LOOKED_UP | fact_if(evidence->undone, FACT_MEMBER_HARMED) |
+                   fact_if(found->journaled && evidence->state != SQL_ID_ABSENT, FACT_ID_IN_JOURNAL)
+             : FACT_LOOKUP_FAILED | facts_of_commit(a, &question->txid, &question->asker);
+    if (MUTANT(FAILED_LOOKUP_IS_A_LOSS) && !good)
+        facts = FACT_LOOKED_UP;
     report(a, &question->txid, &question->asker, facts, good ? NULL : found->detail);
 }
 
