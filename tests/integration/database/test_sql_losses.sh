@@ -18,8 +18,18 @@ members_start statements branches
 members_start bare python-new
 ok 'groups commit' members_combine
 
+# Pauses the participant at a moment when its database has a prepared transaction.
+pause_with_work() { # DATABASE
+    kill -STOP "${pid[$1]}"
+    sleep 0.2 # The server finishes the statements that it has received.
+    if [ "$1" = ledger ]; then ledger 'SELECT gid FROM pg_prepared_xacts'; else "$1" 'XA RECOVER'; fi | grep -q assent- && return
+    kill -CONT "${pid[$1]}"
+    return 1
+}
+
 for lost in ledger 'shop dc2-c' depot; do
     read -ra victims <<<"$lost"
+    eventually pause_with_work "${victims[0]}"
     for node in "${victims[@]}"; do kill9 "$node"; done
     replace_lost "${victims[@]}"
     ok 'groups commit again' members_combine

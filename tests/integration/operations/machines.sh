@@ -133,7 +133,9 @@ follow() {
             ASSENT_CRASH_AT=task:$step type_line "$line"
             [[ $? =~ ^(137|247)$ ]] || { echo "$line: was not killed at $step:" && cat "$WORK/said" && return 1; }
         done
-        type_line "$line" || { echo "$line:" && cat "$WORK/said" && return 1; }
+        # On a busy machine, the doctor reports a slow disk or link for a moment.
+        type_line "$line" || { [ "$line" = 'assent doctor' ] && eventually type_line "$line"; } ||
+            { echo "$line:" && cat "$WORK/said" && return 1; }
         is_task "$line" || continue
         if ! timeout "$DEADLINE" bash -c "exec $line" </dev/null >"$WORK/repeated" 2>&1 ||
             ! grep -q '^nothing to change' "$WORK/repeated"; then
