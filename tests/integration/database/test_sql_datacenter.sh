@@ -46,7 +46,10 @@ members_start branches bare
 points_start 1
 unset PGTARGETSESSIONATTRS
 
-ok 'transfers commit until the owner halts' eventually grep -q '^State:.*T' "/proc/${pid[ledger]}/status" || finish
+has_halted() { grep -q '^State:.*T' "/proc/${pid[ledger]}/status"; }
+has_advanced() { has_halted || [ "$(grep -c '^{"status": "committed"' "$WORK/members")" -gt "$1" ]; }
+for commits in {0..400..20}; do eventually has_advanced "$commits" || break; done
+ok 'transfers commit until the owner halts' has_halted || finish
 kill -9 "$lost_gateway" "${pid[dc1-c]}" "${pid[dc1-p]}" "${pid[ledger]}"
 server_kill ledger
 destroy dc1-c dc1-p ledger 2>/dev/null
