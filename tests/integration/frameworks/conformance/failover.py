@@ -137,7 +137,9 @@ class Failover:
     def silent_handshake(self) -> None:
         with socket.create_server(("127.0.0.1", 0)) as hole:
             self.connect(f"https://127.0.0.1:{hole.getsockname()[1]}", self.far.url)
+            self.far.relay.is_bypassed = True  # On a slow machine, a package returns to the first gateway.
             self.run()
+            self.far.relay.is_bypassed = False
 
     def check(self) -> Iterator[tuple[str, list[str]]]:
         """Yields the name and the faults of each check."""

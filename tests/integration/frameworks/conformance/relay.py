@@ -139,6 +139,7 @@ class Relay(ThreadingHTTPServer):
         self.url = f"http://127.0.0.1:{self.server_port}"
         self.faults = []  # One for each of the next commit requests.
         self.commits = []  # The id and the age of each commit request.
+        self.is_bypassed = False  # Whether a commit request may first go to an address that records nothing.
         self.branches = []  # The names of the branches in the last commit request.
         self.lookups = []  # A fault for each of the next lookups of an outcome.
         self.names = ""  # The fault of all requests for names.

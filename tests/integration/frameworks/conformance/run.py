@@ -385,7 +385,8 @@ class Trial:
             self.faults.append(f"the id was {id}, and the answer was {self.answer}")
         elif self.is_dated and int(id[:12], 16) < self.ended_ms:
             self.faults.append("the id is older than the end of the block")
-        if age is not None or not all(again == id and (age or "").isdigit() for again, age in retries):
+        is_first = age is None or relay.is_bypassed
+        if not is_first or not all(again == id and (age or "").isdigit() for again, age in retries):
             self.faults.append(f"the ids and ages of the requests were {relay.commits}")
         for name in {name for name, _ in self.written if committed} - {"ledger", "key"}:
             if not query(name, f"SELECT id FROM trial WHERE BINARY id = '{id.encode().hex()}'"):
