@@ -12,8 +12,8 @@ const REASONS = new Set(
 const CONFLICT = /^(40001|40P01|55P03|P2034)$/;
 const CONFLICT_NUMBERS = [1020, 1205, 1213, 1614, 3572];
 const LOSS = /^(08...|57P0[1235]|E(CONN\w+|PIPE|TIMEDOUT|NOENT|(HOST|NET)UNREACH)|ER_SERVER_SHUTDOWN|P10(01|17))$/;
-/** node-postgres has no codes for these errors. */
-const PG_LOSS = /^(Connection terminated|Client has encountered a connection error)/;
+/** node-postgres has no codes for these errors, and the promises of early mysql2 releases do not mark them as fatal. */
+const LOSS_TEXT = /^(Connection (terminated|lost: )|Client has encountered a connection error|Can't .* in closed state$)/;
 const WRAPPERS_MAX = 8;
 
 /**
@@ -38,7 +38,7 @@ function isConflict({ code, originalCode, sqlState, sqlstate, errno = Number(ori
 function isLoss({ code, originalCode, state, sqlState = state, fatal, message }) {
   // A rejected login is also fatal, so a specific state decides.
   if (/^(?!HY000)\w{5}$/.test(sqlState)) return /^(08|70100)/.test(sqlState);
-  return fatal === true || LOSS.test(originalCode ?? code) || PG_LOSS.test(message);
+  return fatal === true || LOSS.test(originalCode ?? code) || LOSS_TEXT.test(message);
 }
 
 /** @param {any} error */

@@ -76,6 +76,7 @@ export async function close(sources) {
   await Promise.all(
     Object.values(sources)
       .map((source) => poolOf.get(source) ?? source)
+      .filter((source) => !source.connection?.stream?.destroyed) // In pg 8.7, end() would never resolve.
       .map((source) => (source.end ?? source.close ?? source.destroy).call(source)),
   );
 }
