@@ -80,9 +80,14 @@ printf "sql shop 'SELECT length(?)' text:%0600000d\n" 0 >"$WORK/large"
 txn --timeout 60s --file "$WORK/large"
 like 'more than the server takes at once' "$reason $said" '^TOO_LARGE .*max_allowed_packet'
 ledger_root 'ALTER ROLE app CONNECTION LIMIT 8'
-is 'a server with fewer connections than there are clients refuses no transaction' \
-    "$("$ASSENT" bench --sql 'SELECT $1, pg_sleep(0.02)' --participants 1 --among 1 --clients 24 --seconds 1 --timeout 60s -o json |
-        jq -c .not_committed) $(grep -c -m 1 'too many connections' "$WORK/ledger.log")" '{} 1'
+reaches_limit() {
+    "$ASSENT" bench --sql 'SELECT $1, pg_sleep(0.02)' --participants 1 --among 1 --clients 24 --seconds "$((++seconds))" \
+        --timeout 60s -o json | jq -c .not_committed >>"$WORK/not_committed"
+    grep -q 'too many connections' "$WORK/ledger.log"
+}
+seconds=0
+eventually reaches_limit
+is 'a server with fewer connections than there are clients refuses no transaction' "$(sort -u "$WORK/not_committed")" '{}'
 ledger_root 'ALTER ROLE app CONNECTION LIMIT -1'
 ok 'idle connections are given back' eventually gives 1 ledger_root "SELECT count(*) FROM pg_stat_activity WHERE usename = 'app'"
 
