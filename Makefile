@@ -4,7 +4,7 @@
 # includes at the end have the other programs, the tests, the benchmarks and the packaging.
 
 # The latest release. Change it with `packaging/version --set`, which also updates the client packages.
-VERSION   := 0.4.0
+VERSION   := 0.5.0
 SOVERSION := 0
 prefix    ?= $(if $(filter command,$(origin PREFIX)),$(PREFIX),/usr/local)
 bindir    ?= $(prefix)/bin

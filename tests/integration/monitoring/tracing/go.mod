@@ -3,7 +3,7 @@ module traced
 go 1.25.0
 
 require (
-	assent.example/assent v0.4.0
+	assent.example/assent v0.5.0
 	go.opentelemetry.io/contrib/instrumentation/net/http/otelhttp v0.63.0
 	go.opentelemetry.io/otel v1.38.0
 )
