@@ -20,7 +20,9 @@ gateway_start
 build_program point
 export CLIENT=app ASSENT LEDGER PG_BIN
 
-ok 'a key is written' "$ASSENT" txn --timeout "${DEADLINE}s" put vouchers/a 7
+# A point includes its own gateway's writes to keys, even if their timestamps are ahead, as they are in a new cluster.
+ok 'a key is written' curl -sf -X PUT -H 'Content-Type: application/json' \
+    -d '{"ops":[{"op":"put","key":"vouchers/a","value":"7"}]}' "$gateway_url/v1/txn/voucher?timeout=${DEADLINE}s"
 is "the guide's example adds up rows and keys" "$(blocks_of consistent-points 'Read at a point' python | points example 2>&1)" 4007
 ok 'a C program reads a key at its point, and checks the server' eventually point_says ' 7 1 OK' 5000 \
     '$ASSENT get --level snapshot=$TIMESTAMP vouchers/a && $PG_BIN/psql -XAt $LEDGER -c "$CHECK"'
