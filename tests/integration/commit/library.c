@@ -41,6 +41,8 @@ int main(int argc, char **argv)
         return 64;
     while (n == 0 || poll(&input, 1, 0) == 0) {
         assent_status status = commit(db);
+        if (status == ASSENT_NOT_SENT && n > 0)
+            continue; /* It was stopped between the call and the first message. */
         if (status != ASSENT_OK) {
             printf("commit %d: %s: %s\n", n, assent_status_name(status), assent_error());
             return 1;

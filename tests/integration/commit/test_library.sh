@@ -26,6 +26,7 @@ done
 exec 8>&-
 wait $program
 report $? 'stopped for longer than its timeout, it is told of every commit' "$(cat "$WORK/library.out")"
+is 'and no other call has committed' "$(value_of dc1/n) commits" "$(tail -n 1 "$WORK/library.out")"
 
 # interrupted SIGNAL WORDS...: while a participant is silent, `assent WORDS` commits and gets the signal.
 interrupted() {
