@@ -105,14 +105,14 @@ store deadlock order-22 order-15 >"$WORK/deadlock.out" &
 application=$!
 # The page has the numbers of the checkout's sessions.
 has_waits() {
-    shop_session=$(shop_root 'SELECT waiting_pid FROM sys.innodb_lock_waits')
+    shop_session=$(shop_root "SELECT trx_mysql_thread_id FROM information_schema.innodb_trx WHERE trx_state = 'LOCK WAIT'")
     ledger_session=$(ledger_root "SELECT unnest(pg_blocking_pids(pid)) FROM pg_stat_activity WHERE wait_event_type = 'Lock'")
     [ -n "$shop_session" ] && [ -n "$ledger_session" ]
 }
 ok 'the blocks wait for each other' eventually has_waits || finish
 is 'the status has no warning' "$("$ASSENT" status 2>&1 | grep WARNING)" ''
 type_part 'A deadlock' 'The status after the restart' \
-    "s/(session|KILL|pid =) 24\b/\1 $shop_session/; s/(session|pid =) 12901\b/\1 $ledger_session/"
+    "s/(session|KILL|id =) 24\b/\1 $shop_session/; s/(session|pid =) 12901\b/\1 $ledger_session/"
 wait $application
 is 'both blocks have committed' "$(<"$WORK/deadlock.out")" 'committed order-22, committed refund-order-15'
 stop shop
