@@ -101,7 +101,7 @@ static void start(enum server_flavour flavour, enum mutant mutant)
     sim_run_for(&rig.sim, 10 * SECOND_US);
 }
 
-static void stop(void)
+static void tear_down(void)
 {
     assert_false(rig.sim.failed);
     testbed_close();
@@ -191,7 +191,7 @@ static bool tells_truth_about_rollback(enum mutant mutant)
     server_execute(&bed.server[LEDGER], STANDBY, &lookup);
     const bool is_true = world.answer == ASSENT_SQL_FAILED && warnings() == 1 &&
                          lookup.as.lookup.evidence.state == SQL_ID_ABSENT;
-    stop();
+    tear_down();
     return is_true;
 }
 
@@ -216,7 +216,7 @@ static assent_status answer_after_failed_lookups(enum mutant mutant)
         sim_run_for(&rig.sim, 100 * MS);
     }
     assert_int_equal(world.failing_lookups, 0);
-    stop();
+    tear_down();
     return world.answer;
 }
 
@@ -250,7 +250,7 @@ static uint64_t warnings_after_long_wait(node_id stuck, enum mutant mutant)
         machine_start(rig_machine(id));
     sim_run_for(&rig.sim, 15 * SECOND_US);
     const uint64_t n = warnings();
-    stop();
+    tear_down();
     return n;
 }
 
@@ -271,7 +271,7 @@ static uint64_t ms_until_rolled_back(struct txid id)
     while (bed.server[LEDGER].prepared > 0 && rig.sim.now_us < began_us + 60 * SECOND_US)
         sim_run_for(&rig.sim, 10 * MS);
     const uint64_t ms = (rig.sim.now_us - began_us) / MS;
-    stop();
+    tear_down();
     return ms;
 }
 
