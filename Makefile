@@ -3,6 +3,15 @@
 # This file has the compiler settings, the libraries and the two daemons. The *.mk files that it
 # includes at the end have the other programs, the tests, the benchmarks and the packaging.
 
+# Several goals are made one after the other, each by its own make. Under `make -j`, a goal that uses BUILD_NOW
+# would otherwise write the same files as its neighbor.
+ifeq ($(MAKELEVEL) $(if $(word 2,$(MAKECMDGOALS)),several),0 several)
+.NOTPARALLEL:
+.PHONY: $(MAKECMDGOALS)
+$(sort $(MAKECMDGOALS)):
+	@$(MAKE) --no-print-directory $@
+else
+
 # The latest release. Change it with `packaging/version --set`, which also updates the client packages.
 VERSION   := 0.5.0
 SOVERSION := 0
@@ -229,3 +238,5 @@ PROGRAMS += $(call if-installed,'libpq >= 14',$(BUILD)/assent-postgresql) \
             $(call if-installed,'libcurl >= 7.87',$(SERVICE_PROGRAMS))
 all: $(PROGRAMS) $(LIB)
 $(PROGRAMS) $(BUILD)/assent-kafka $(BUILD)/assent-redis: $(VERSION_ARCHIVE)
+
+endif # One goal.

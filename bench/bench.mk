@@ -104,7 +104,7 @@ bench-django: with-servers ## bench: Django's transactions in one database, with
 	bench/django/run "$(SECONDS)"
 
 .PHONY: bench-libraries
-bench-libraries: all with-servers ## bench: queries outside a block in libraries for Node.js and Go; SECONDS, LIBRARIES
+bench-libraries: with-servers ## bench: queries outside a block in libraries for Node.js and Go; SECONDS, LIBRARIES
 	bench/libraries/run $(BUILD) "$(SECONDS)"
 
 bench-spring: with-servers ## bench: Spring's transactions in one database, with and without Assent; SECONDS

@@ -97,4 +97,11 @@ build >/dev/null
 like 'a killed command is repeated' "$(after_build)" 'part 7'
 sed -i 's/^gcc "$@"/& -DOPTION=4/' cc
 like 'a changed compiler is noticed' "$(after_build)" 'option 4'
+
+unset CC
+echo 'again: ; @+$(BUILD_NOW) $(BUILD)/probe/program' >>probe/probe.mk
+echo 'include probe/probe.mk' >>tests/tests.mk
+rm -r build
+made=$(make -j4 VARIANT=release build/release/probe/program again 2>&1)
+is 'two goals of make -j build each file once' "$? $(grep -cE '^  (CC|AR|LINK) ' <<<"$made")" '0 4'
 finish
