@@ -54,6 +54,8 @@ type sqlConn struct {
 	interrupt context.CancelFunc // cancels the context of tx, which also governs its Rollback method
 	bracket   postgresql.Bracket
 	clean     bool // The connection is known to be outside any transaction.
+	// The prepare was sent to MySQL, and may have succeeded even if it has reported an error.
+	mayBePreparedInMySQL bool
 	// The branch may have writes that a rollback does not undo.
 	keepsWrites bool
 	prepared    bool
@@ -287,6 +289,7 @@ func (c *sqlConn) prepareXA(ctx context.Context) error {
 		}
 	}
 	if err == nil {
+		c.mayBePreparedInMySQL = true
 		err = c.exec(ctx, statements...)
 	}
 	if err != nil {
@@ -358,6 +361,9 @@ func (c *sqlConn) rollBackXA(ctx context.Context) error {
 		// XA END fails if the branch has already ended or was rolled back after a deadlock.
 		_ = c.tx.Rollback()
 		_, _ = c.conn.ExecContext(ctx, "XA END "+name)
+	}
+	if c.mayBePreparedInMySQL {
+		_, _ = c.conn.ExecContext(ctx, rules.AwaitXARecover)
 	}
 	_, err := c.conn.ExecContext(ctx, "XA ROLLBACK "+name)
 	if err == nil && !c.prepared {

@@ -501,6 +501,8 @@
     X(POOL_USES_RESTORED_SERVER, "a new connection ignores that its server has been restored") \
     X(POOL_FILLS_SERVER, "the pool leaves no connections for the server's other clients") \
     X(POOL_IGNORES_REFUSAL, "the pool asks a full server again at once") \
+    X(POOL_NEVER_RESTS, "a decision follows statements on one connection to MySQL") \
+    X(POOL_STATEMENTS_TAKE_RESTED, "statements leave no connection to MySQL for decisions") \
     X(POOL_LEAVES_LOST_SESSION, "the session of a lost connection is never ended") \
     X(POOL_STANDBY_STAYS_COLD, "a standby opens its connections only when it takes over") \
     X(POOL_URGENT_SCAN_INSPECTS, "blocks wait while a new owner inspects its server again") \

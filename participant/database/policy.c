@@ -22,7 +22,8 @@
 /* More groups at a time would only slow each other down, until all of them run out of time. */
 #define GROUPS_MAX        16u
 #define BATCH_PATIENCE_US 20000u
-#define INSPECT_EVERY     10 /* Scans between two inspections, while nothing is missing. */
+#define REST_US           1000000u /* This is far longer than XA RECOVER takes. */
+#define INSPECT_EVERY     10       /* Scans between two inspections, while nothing is missing. */
 
 #define GATHER_FROM         4u /* The number of busy connections. */
 #define GATHER_PAUSES       8
@@ -36,6 +37,7 @@ struct member {
     TAILQ_ENTRY(member) link; /* It is in policy->idle while it is IDLE. */
     uint64_t since_us;        /* When it entered its state. */
     uint64_t opened_us;       /* Its session has existed since this time. */
+    uint64_t rests_until_us;  /* See may_decide(). */
     uint64_t number;          /* Each connection has a higher one than those opened before. */
     enum connection_state state;
     bool runs, runs_group, runs_batch, lost;
@@ -112,6 +114,8 @@ static void move(struct policy *p, struct member *m, enum connection_state to)
         TAILQ_REMOVE(&p->idle, m, link);
     if (to == STATE_IDLE)
         TAILQ_INSERT_HEAD(&p->idle, m, link);
+    if (m->runs || to == STATE_CLOSED)
+        m->rests_until_us = to == STATE_CLOSED ? 0 : p->now_us + REST_US;
     p->running -= m->runs;
     p->running_groups -= m->runs_group;
     p->running_batches -= m->runs_batch;
@@ -314,36 +318,80 @@ static struct job *next_finish(struct policy *p)
     return spares ? NULL : take(p, CLEANUPS);
 }
 
-/* Takes the jobs for an idle connection. Returns false if it has to be called again.
+/* MySQL corrupts its memory if a session commits or rolls back a prepared transaction while any
+ * XA RECOVER is running that began during that session's own transaction. A connection therefore
+ * rests between its statements and its next decision. */
+static bool may_decide(const struct policy *p, const struct member *m)
+{
+    if (MUTANT(POOL_NEVER_RESTS))
+        return true;
+    return !p->facts.needs_rest || (!m->runs && p->now_us >= m->rests_until_us);
+}
+
+/* Returns the idle connection that was used last among those with this answer, or NULL. */
+static struct member *find_idle(const struct policy *p, bool decides)
+{
+    struct member *m = TAILQ_FIRST(&p->idle);
+    while (m != NULL && may_decide(p, m) != decides)
+        m = TAILQ_NEXT(m, link);
+    return m;
+}
+
+/* Returns an idle connection for statements, or NULL. They prefer one that has to rest anyway, and
+ * leave one for decisions. If there is none, they pause until the waiting decisions have one. */
+static struct member *find_runner(const struct policy *p)
+{
+    if (MUTANT(POOL_STATEMENTS_TAKE_RESTED))
+        return TAILQ_FIRST(&p->idle);
+    if (!p->facts.needs_rest)
+        return TAILQ_FIRST(&p->idle);
+    uint32_t deciders = 0;
+    for (const struct member *m = p->member; m < p->member + p->members; m++)
+        deciders += (m->state == STATE_IDLE || m->state == STATE_BUSY) && may_decide(p, m);
+    if (deciders == 0 && p->queued[FINISHES] + p->queued[CLEANUPS] > 0)
+        return NULL;
+    struct member *resting = find_idle(p, false);
+    if (resting != NULL)
+        return resting;
+    return deciders > 1 || open_connections(p) == 1 ? TAILQ_FIRST(&p->idle) : NULL;
+}
+
+/* Takes the next jobs, and returns their idle connection, or NULL if it has to be called again.
  *
  * A branch that has no others to share its record with is committed in the same message. The next
  * statements travel behind a decision, except for that of a branch, which may need a further
  * question before it counts. */
-static bool choose(struct policy *p, const struct member *m, struct assignment *out)
+static struct member *choose(struct policy *p, struct assignment *out)
 {
+    struct member *const m = next_idle(p);
     if (p->queued[SCANS] > 0) {
         out->job = take(p, SCANS);
-        return true;
+        return m;
     }
     if (batch_may_begin(p)) {
         if (p->queued[LOOKUPS] == 1 && job_records(TAILQ_FIRST(&p->queue[LOOKUPS])))
             out->finish = take(p, LOOKUPS);
         while (out->batch.n < LOOKUP_BATCH_MAX && p->queued[LOOKUPS] > 0)
             out->batch.job[out->batch.n++] = take(p, LOOKUPS);
-        return true;
+        return m;
     }
-    struct job *finish = next_finish(p);
+    struct member *const decider = find_idle(p, true);
+    struct job *finish = decider == NULL ? NULL : next_finish(p);
+    if (finish == NULL) {
+        struct member *const runner = find_runner(p);
+        out->job = runner == NULL ? NULL : next_statements(p);
+        return runner == NULL ? m : runner;
+    }
     /* A newer connection may follow a crash of the server, which can have lost the record. */
-    if (finish != NULL && job_finish(finish)->recorded != 0 &&
-        job_finish(finish)->recorded < m->number) {
+    if (job_finish(finish)->recorded != 0 && job_finish(finish)->recorded < decider->number) {
         job_finish(finish)->recorded = 0;
         policy_submit(p, finish);
-        return false;
+        return NULL;
     }
     out->finish = finish;
-    if (finish == NULL || !finish->branch)
+    if (!finish->branch && !p->facts.needs_rest)
         out->job = next_statements(p);
-    return true;
+    return decider;
 }
 
 /* Tells a job, which may be NULL, its connection and whether it can use the journal. */
@@ -372,7 +420,7 @@ static struct member *old_enough(struct policy *p, struct member *m, struct job 
     if (before_us == 0 || m->opened_us < before_us)
         return m;
     TAILQ_FOREACH (m, &p->idle, link)
-        if (m->opened_us < before_us)
+        if (m->opened_us < before_us && may_decide(p, m))
             return m;
     job_fail(finish, ASSENT_UNREACHABLE, JOB_UNLEASED);
     append(p, GATHERED, finish);
@@ -397,8 +445,8 @@ bool policy_assign(struct policy *p, struct assignment *out)
         return false;
     do {
         *out = (struct assignment){0};
-        m = next_idle(p);
-    } while (!choose(p, m, out) || (m = old_enough(p, m, out->finish)) == NULL);
+        m = choose(p, out);
+    } while (m == NULL || (m = old_enough(p, m, out->finish)) == NULL);
     out->index = (uint32_t)(m - p->member);
     if (out->finish == NULL && out->job == NULL && out->batch.n == 0)
         return false;

@@ -54,6 +54,7 @@ struct connection {
 struct facts {
     struct writer unsafe; /* The names of non-transactional tables, each by writer_bytes(). */
     bool refuses_groups;  /* A statement may reach a table that it does not name. */
+    bool needs_rest;      /* A decision must not closely follow statements on one connection. */
     bool without_journal; /* Commits are confirmed by transaction id. */
 };
 

@@ -19,9 +19,10 @@ import { attempts } from "./transport.js";
  * @property {(query: Query, branch: Branch, isolationLevel?: string, isIdle?: boolean) => Promise<void>} begin
  * @property {(query: Query, branch: Branch) => Promise<void>} verify Throws Mixed if the block ended the transaction.
  * @property {(query: Query, branch: Branch, preparation: Preparation) => Promise<void>} prepare
- * @property {(query: Query, branch: Branch, maybePrepared: boolean, kept: () => void, isIdle?: boolean) =>
- *   Promise<void>} rollBack
- * @property {(query: Query, branch: Branch) => Promise<void>} withdraw Rolls the branch back if it is prepared.
+ * @property {(query: Query, branch: Branch, state: Pick<Preparation, "survey" | "kept"> &
+ *   { maybePrepared: boolean, isIdle?: boolean }) => Promise<void>} rollBack
+ * @property {(query: Query, branch: Branch, survey: Preparation["survey"]) => Promise<void>} withdraw Rolls the
+ *   branch back if it is prepared.
  * @property {(query: Query, branch: Branch) => Promise<void>} [end] Precedes a one-phase commit.
  * @property {(branch: Branch) => string} commit The statement for a one-phase commit.
  * @property {(error: any) => boolean} isRejection Whether this error of that statement proves that nothing committed.
@@ -121,7 +122,7 @@ export const postgresql = {
     if ([results].flat().at(-1).command !== "PREPARE") throw statementFailed();
   },
 
-  async rollBack(query, { branch }, maybePrepared, _, isIdle) {
+  async rollBack(query, { branch }, { maybePrepared, isIdle }) {
     if (!isIdle) await query("ROLLBACK");
     if (maybePrepared) await rollBackPrepared(query, branch);
   },
@@ -223,11 +224,12 @@ export const mysql = {
     }
   },
 
-  async rollBack(query, { branch }, _, kept) {
+  async rollBack(query, { branch }, { maybePrepared, kept, survey }) {
     const rollBack = () =>
       runRollback(query, `XA ROLLBACK '${branch}'`, kept).catch(ignoring(...rules.XA_GONE));
     // XA END fails if the branch has ended already, or after a deadlock. XA ROLLBACK works in both cases.
     await query(`XA END '${branch}'`).catch(() => {});
+    if (maybePrepared && !survey.isMariadb) await query(rules.AWAIT_XA_RECOVER).catch(() => {});
     try {
       await rollBack();
     } catch (error) {
@@ -239,5 +241,5 @@ export const mysql = {
     }
   },
 
-  withdraw: (query, branch) => mysql.rollBack(query, branch, true, () => {}),
+  withdraw: (query, branch, survey) => mysql.rollBack(query, branch, { maybePrepared: true, kept() {}, survey }),
 };

@@ -274,13 +274,12 @@ export class Part {
       if (error instanceof Mixed) this.mixed = error;
     }
     await this.dialect
-      .rollBack(
-        this.session.query,
-        this.branch,
-        this.#state === "preparing" && !this.isRejected,
-        this.#noteKeptWrites,
-        this.session.isIdle?.(),
-      )
+      .rollBack(this.session.query, this.branch, {
+        maybePrepared: this.#state === "preparing" && !this.isRejected,
+        kept: this.#noteKeptWrites,
+        isIdle: this.session.isIdle?.(),
+        survey: this.database.survey,
+      })
       .catch(() => (this.#usable = false));
     this.#undone = this.#usable && this.#state === "begun";
   }
@@ -289,7 +288,7 @@ export class Part {
   async withdraw() {
     if (this.isAbandoned) return;
     if (this.#needsRollback) await this.rollBack();
-    else await this.dialect.withdraw(this.session.query, this.branch).catch(() => {});
+    else await this.dialect.withdraw(this.session.query, this.branch, this.database.survey).catch(() => {});
   }
 
   /** @param {{error: unknown}} [failure] */

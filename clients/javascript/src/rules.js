@@ -90,3 +90,7 @@ export const XA_REJECTIONS = [1213, 1290, 1397, 1399, 1402, 1613, 1614];
 
 // After these errors of XA ROLLBACK, nothing is left to roll back.
 export const XA_GONE = [1397, 1402];
+
+// It must precede the rollback of a prepared branch, which can crash MySQL during a participant's XA RECOVER.
+export const AWAIT_XA_RECOVER =
+  "DO IF(GET_LOCK('assent-xa-recover', 1), RELEASE_LOCK('assent-xa-recover'), 0)";

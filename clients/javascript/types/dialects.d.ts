@@ -26,9 +26,10 @@ export function beginInMariadb(query: Query, survey: import("./survey.js").Surve
  * @property {(query: Query, branch: Branch, isolationLevel?: string, isIdle?: boolean) => Promise<void>} begin
  * @property {(query: Query, branch: Branch) => Promise<void>} verify Throws Mixed if the block ended the transaction.
  * @property {(query: Query, branch: Branch, preparation: Preparation) => Promise<void>} prepare
- * @property {(query: Query, branch: Branch, maybePrepared: boolean, kept: () => void, isIdle?: boolean) =>
- *   Promise<void>} rollBack
- * @property {(query: Query, branch: Branch) => Promise<void>} withdraw Rolls the branch back if it is prepared.
+ * @property {(query: Query, branch: Branch, state: Pick<Preparation, "survey" | "kept"> &
+ *   { maybePrepared: boolean, isIdle?: boolean }) => Promise<void>} rollBack
+ * @property {(query: Query, branch: Branch, survey: Preparation["survey"]) => Promise<void>} withdraw Rolls the
+ *   branch back if it is prepared.
  * @property {(query: Query, branch: Branch) => Promise<void>} [end] Precedes a one-phase commit.
  * @property {(branch: Branch) => string} commit The statement for a one-phase commit.
  * @property {(error: any) => boolean} isRejection Whether this error of that statement proves that nothing committed.
@@ -69,11 +70,15 @@ export type Dialect = {
      */
     verify: (query: Query, branch: Branch) => Promise<void>;
     prepare: (query: Query, branch: Branch, preparation: Preparation) => Promise<void>;
-    rollBack: (query: Query, branch: Branch, maybePrepared: boolean, kept: () => void, isIdle?: boolean) => Promise<void>;
+    rollBack: (query: Query, branch: Branch, state: Pick<Preparation, "survey" | "kept"> & {
+        maybePrepared: boolean;
+        isIdle?: boolean;
+    }) => Promise<void>;
     /**
-     * Rolls the branch back if it is prepared.
+     * Rolls the
+     * branch back if it is prepared.
      */
-    withdraw: (query: Query, branch: Branch) => Promise<void>;
+    withdraw: (query: Query, branch: Branch, survey: Preparation["survey"]) => Promise<void>;
     /**
      * Precedes a one-phase commit.
      */

@@ -19,3 +19,4 @@ export function JOURNAL_IDENTITY(...values: string[]): string;
 export const UNREADABLE: number[];
 export const XA_REJECTIONS: number[];
 export const XA_GONE: number[];
+export const AWAIT_XA_RECOVER: "DO IF(GET_LOCK('assent-xa-recover', 1), RELEASE_LOCK('assent-xa-recover'), 0)";

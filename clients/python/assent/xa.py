@@ -260,6 +260,10 @@ class XaBranch(OpenBranch):
         roll_back = f"XA ROLLBACK '{self.branch.name}'"
         with suppress(Exception):
             self.execute(f"XA END '{self.branch.name}'")
+        survey = self.surveys.get(self.branch.name[:-ID_DIGITS])
+        if self.may_be_prepared and not (survey and survey.is_mariadb):
+            with suppress(Exception):
+                self.execute(rules.AWAIT_XA_RECOVER)
         try:
             self.execute_rollback(roll_back)
         except Exception as error:

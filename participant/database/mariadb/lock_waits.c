@@ -76,11 +76,12 @@ static void ask_after(struct mariadb *m, struct job *job, const char *waits, con
 {
     const uint64_t number = random_bits();
     job_sample(job)->prepared.len = job_sample(job)->waits.len = 0;
-    take_prepared(
-        job, maria_query(m, job,
-                         "XA RECOVER; START TRANSACTION WITH CONSISTENT SNAPSHOT, READ "
-                         "ONLY; DO /* %" PRIu64 " */ SLEEP(%s); " WAITS_QUERY "; " END_TRANSACTION,
-                         number, seconds, number, waits, job_sample(job)->session, number));
+    MYSQL_RES *first = maria_query(
+        m, job,
+        "%s; START TRANSACTION WITH CONSISTENT SNAPSHOT, READ "
+        "ONLY; DO /* %" PRIu64 " */ SLEEP(%s); " WAITS_QUERY "; " END_TRANSACTION,
+        maria_recover(m), number, seconds, number, waits, job_sample(job)->session, number);
+    take_prepared(job, maria_recovered(m, job, first));
     for (int i = 0; i < 2; i++)
         if (job->status == ASSENT_OK && mysql_next_result(m->conn) != 0)
             maria_fail(m, job, false);

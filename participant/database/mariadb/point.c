@@ -11,7 +11,8 @@ void maria_read_marks(struct connection *c, const struct sql_name *owners, uint3
     struct mariadb *m = maria_of(c);
     struct writer text = restore_mark_query(c, owners, n);
     MYSQL_RES *rows =
-        maria_query(m, job, "%s%s", (const char *)text.data, scan == NULL ? "" : ";" LIST_QUERY);
+        maria_query(m, job, "%s%s%s", (const char *)text.data,
+                    scan == NULL ? "" : ";" ROLE_QUERY ";", scan == NULL ? "" : maria_recover(m));
     if (rows != NULL && scan != NULL) {
         maria_take_list(m, scan, maria_next_rows(m, scan));
         job_scan(scan)->is_listed = true;

@@ -14,10 +14,32 @@ bool maria_is_listed(const struct mariadb *m, MYSQL_RES *rows, const struct sql_
     return false;
 }
 
+#define UNLOCK "SELECT RELEASE_LOCK('assent-xa-recover') LIMIT 1"
+
+const char *maria_recover(const struct mariadb *m)
+{
+    return m->is_mysql ? "SELECT GET_LOCK('assent-xa-recover', 1) LIMIT 1;XA RECOVER;" UNLOCK
+                       : "XA RECOVER";
+}
+
+/* The results are read even if the job has failed, because the connection is used again. */
+MYSQL_RES *maria_recovered(struct mariadb *m, struct job *job, MYSQL_RES *first)
+{
+    if (!m->is_mysql || (first == NULL && !mysql_more_results(m->conn)))
+        return first;
+    mysql_free_result(first);
+    MYSQL_RES *rows = maria_next_rows(m, job);
+    if (mysql_errno(m->conn) == 0)
+        mysql_free_result(maria_next_rows(m, job));
+    else if (!m->c.broken) /* The server has skipped the rest. */
+        m->c.broken = !maria_command(m, UNLOCK);
+    return rows;
+}
+
 bool maria_take_list(struct mariadb *m, struct job *job, MYSQL_RES *role)
 {
     maria_take_role(m, job, role);
-    MYSQL_RES *rows = maria_next_rows(m, job);
+    MYSQL_RES *rows = maria_recovered(m, job, maria_next_rows(m, job));
     for (MYSQL_ROW row;
          job->kind == JOB_SCAN && rows != NULL && (row = mysql_fetch_row(rows)) != NULL;)
         job_found(job, bytes_of(row[XA_DATA], mysql_fetch_lengths(rows)[XA_DATA]), true);
@@ -28,7 +50,7 @@ bool maria_take_list(struct mariadb *m, struct job *job, MYSQL_RES *role)
 
 static bool list_prepared(struct mariadb *m, struct job *job)
 {
-    return maria_take_list(m, job, maria_query(m, job, LIST_QUERY));
+    return maria_take_list(m, job, maria_query(m, job, ROLE_QUERY ";%s", maria_recover(m)));
 }
 
 /* "No such thing" is also the answer while another session has it in hand. */

@@ -135,9 +135,14 @@ bool maria_is_independent(struct connection *c, const struct group_table *table)
 void maria_find_fate(struct mariadb *m, struct job *job);
 /* Returns whether the rows of XA RECOVER have the name, as a whole id of the default format. */
 bool maria_is_listed(const struct mariadb *m, MYSQL_RES *rows, const struct sql_name *name);
-#define LIST_QUERY ROLE_QUERY ";XA RECOVER"
-/* Takes and frees the first rows of LIST_QUERY, and reads the rest. A scan gets the prepared
- * transactions. Returns whether the job's own is among them. The job fails on a replica. */
+/* Returns the statements that list the prepared transactions. In MySQL, XA RECOVER is the second of
+ * three, because it holds a user lock. See AWAIT_XA_RECOVER in clients/rules/rules.ini. */
+const char *maria_recover(const struct mariadb *m);
+/* Takes the first result of maria_recover(), or NULL after an error, and reads the others. Returns
+ * the rows of XA RECOVER, which the caller frees, or NULL if the job has failed. */
+MYSQL_RES *maria_recovered(struct mariadb *m, struct job *job, MYSQL_RES *first);
+/* Takes and frees the rows of ROLE_QUERY, and reads those of maria_recover(). A scan gets the
+ * prepared transactions. Returns whether the job's own is among them. It fails on a replica. */
 bool maria_take_list(struct mariadb *m, struct job *job, MYSQL_RES *role);
 void maria_scan(struct connection *c, struct job *job);
 

@@ -288,6 +288,15 @@ void maria_begin_session(struct connection *c, uint32_t index, struct job *job)
 
 /* ---- inspection ---- */
 
+static bool can_recover(struct mariadb *m)
+{
+    struct job *trial = job_new(JOB_SCAN, m->c.setup->participant);
+    mysql_free_result(maria_recovered(m, trial, maria_query(m, trial, "%s", maria_recover(m))));
+    const bool can = trial->status == ASSENT_OK;
+    job_free(trial);
+    return can;
+}
+
 static void inspect_privileges(struct mariadb *m, struct job *job)
 {
     const char *journal = m->c.setup->journal.text;
@@ -307,7 +316,7 @@ static void inspect_privileges(struct mariadb *m, struct job *job)
             "the journal cannot be made or used (error %u): run %sCREATE TABLE IF NOT EXISTS "
             "%s " JOURNAL_COLUMNS "; GRANT SELECT, INSERT, DELETE ON %s TO %s",
             mysql_errno(m->conn), create_schema, journal, journal, user[0]);
-    if (user != NULL && m->is_mysql && !maria_command(m, "XA RECOVER"))
+    if (user != NULL && m->is_mysql && !can_recover(m))
         job_problem(job,
                     "prepared transactions cannot be listed, so none could be recovered: run GRANT "
                     "XA_RECOVER_ADMIN ON *.* TO %s",
@@ -359,6 +368,7 @@ void maria_inspect(struct connection *c, struct job *job, struct facts *out)
 {
     struct mariadb *m = maria_of(c);
     MYSQL_ROW row;
+    out->needs_rest = m->is_mysql;
     if (!maria_is_primary(m, job)) /* A privileged user could write the journal on a replica. */
         return;
     inspect_privileges(m, job);

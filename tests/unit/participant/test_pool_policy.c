@@ -159,6 +159,38 @@ static int statements_leave_connections_for_decisions(void)
     return 0;
 }
 
+static int decisions_and_statements_use_different_connections_to_mysql(void)
+{
+    policy_scanned(p, make(JOB_SCAN), &(struct facts){.needs_rest = true});
+    open_range(0, 3);
+    submit_many(JOB_RUN, 3);
+    EXPECT(assign() == 2 && policy_state(p, 0) == STATE_IDLE && end(1) && end(2));
+    submit_many(JOB_COMMIT, 2);
+    EXPECT(assign() == 2 && assigned[0].finish != NULL && assigned[0].job == NULL);
+    EXPECT(last.index == 2 && last.finish == NULL && open_wanted() == 1);
+    policy_begin_turn(p, SECOND_US);
+    EXPECT(assign() == 1 && last.index == 1 && last.finish != NULL);
+    EXPECT(end(2) && end(0));
+    submit(JOB_RUN);
+    EXPECT(assign() == 1 && last.index == 2);
+    return 0;
+}
+
+static int a_single_connection_to_mysql_rests_before_a_decision(void)
+{
+    policy_scanned(p, make(JOB_SCAN), &(struct facts){.needs_rest = true});
+    open_range(0, 1);
+    submit_many(JOB_RUN, 2);
+    EXPECT(assign() == 1 && end(0));
+    const struct job *commit = submit(JOB_COMMIT);
+    policy_begin_turn(p, SECOND_US - 1);
+    EXPECT(assign() == 0);
+    policy_begin_turn(p, SECOND_US);
+    EXPECT(assign() == 1 && last.finish == commit && last.job == NULL);
+    EXPECT(end(0) && assign() == 1 && last.job != NULL);
+    return 0;
+}
+
 static int at_most_sixteen_groups_run(void)
 {
     open_range(0, ALL);
@@ -413,6 +445,8 @@ static struct rule {
     RULE(the_first_connection_opens_alone),
     RULE(scans_go_first_and_statements_follow_a_decision),
     RULE(statements_leave_connections_for_decisions),
+    RULE(decisions_and_statements_use_different_connections_to_mysql),
+    RULE(a_single_connection_to_mysql_rests_before_a_decision),
     RULE(at_most_sixteen_groups_run),
     RULE(lookups_wait_for_a_running_batch_unless_it_is_slow),
     RULE(a_newer_connection_records_a_branch_again),

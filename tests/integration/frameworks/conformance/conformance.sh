@@ -35,12 +35,21 @@ conformance_tables() {
     ledger_root "CREATE ROLE \"trial's tenant\" ROLE app"
 }
 
+# Prints "waited" or "hasty" for each session's rollback of its own prepared branch. See AWAIT_XA_RECOVER in rules.ini.
+rollbacks_in_mysql() {
+    awk '/XA START/ { state[$2] = "" }
+        /pseudo_slave_mode.*XA PREPARE/ { state[$2] = "hasty" }
+        /DO IF.GET_LOCK..assent-xa-recover/ && state[$2] != "" { state[$2] = "waited" }
+        /XA ROLLBACK/ && state[$2] != "" { print state[$2] }' "$WORK/depot/general.log" | sort -u
+}
+
 # conforms LANGUAGE ADAPTER...: each scenario is one check for each driver.
 conforms() {
     local verdict sentence why
     install_python_packages
     [ -n "${has_trial_tables-}" ] || conformance_tables
     has_trial_tables=1
+    [ -z "${MYSQL_BIN-}" ] || depot_root "SET GLOBAL general_log_file = '$WORK/depot/general.log', GLOBAL general_log = ON"
     # Without SSL_CERT_FILE, PyMySQL parses all trusted certificates for each connection.
     env PYTHONPATH="${PYTHONPATH:+$PYTHONPATH:}$packages:$ROOT/clients/python" SERVERS="${databases[*]}" LEDGER="$LEDGER" \
         GATEWAY="$gateway_url" WORK="$WORK" DEADLINE="$DEADLINE" SSL_CERT_FILE=/dev/null no_proxy=127.0.0.1 \
@@ -51,4 +60,7 @@ conforms() {
         [ "$verdict" = PASS ]
         report $? "$sentence" "$why"
     done <"$WORK/conformance.out"
+    [ -n "${MYSQL_BIN-}" ] || return 0
+    depot_root 'SET GLOBAL general_log = OFF'
+    like 'the rollback of a prepared branch in MySQL waits for XA RECOVER' "$(rollbacks_in_mysql | xargs)" "^(waited)${SCENARIO:+?}\$"
 }

@@ -22,6 +22,7 @@ final class XaSession extends Session {
     private boolean hasRun;
     private boolean idle;
     private List<String> initialWriteCounts = List.of();
+    private boolean hasSentPrepare;
     private boolean holdsUserLock;
     private boolean allowsTemporaryTables;
 
@@ -171,6 +172,7 @@ final class XaSession extends Session {
 
     @Override
     void prepare(boolean overlapped) throws SQLException {
+        hasSentPrepare = true;
         try {
             if (mariadb) {
                 prepareInMariadb(String.join("; ", prepareCommands), overlapped);
@@ -211,12 +213,27 @@ final class XaSession extends Session {
     void rollback() throws SQLException {
         // XA END fails if the branch is already idle or was undone. XA ROLLBACK is needed in any case.
         DatabaseBranch.quietly(() -> execute("XA END '" + name + "'"));
-        rollbackPrepared(connection);
+        if (hasSentPrepare) {
+            rollbackPrepared(connection);
+        } else {
+            rollbackThrough(connection);
+        }
         releaseUserLock();
     }
 
     @Override
     void rollbackPrepared(Connection through) throws SQLException {
+        if (!mariadb) {
+            DatabaseBranch.quietly(() -> {
+                try (Statement statement = through.createStatement()) {
+                    statement.execute(Rules.AWAIT_XA_RECOVER);
+                }
+            });
+        }
+        rollbackThrough(through);
+    }
+
+    private void rollbackThrough(Connection through) throws SQLException {
         try (Statement statement = through.createStatement()) {
             statement.execute("XA ROLLBACK '" + name + "'");
             for (SQLWarning each = statement.getWarnings(); each != null; each = each.getNextWarning()) {
