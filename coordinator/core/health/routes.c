@@ -162,7 +162,8 @@ void routes_give_up(struct coordinator *c)
         if ((t->state != TXN_COLLECTING && t->state != TXN_ONE_PHASE) ||
             t->lead->gave_up != ASSENT_OK)
             continue;
-        if (cannot_store_map && routes_misses_map(c, &t->head.txid)) {
+        if (cannot_store_map && (routes_misses_map(c, &t->head.txid) ||
+                                 map_closes(c->maps.adopting, &t->head, &t->participants))) {
             t->lead->gave_up = ASSENT_MAP_CHANGED;
             recovery_start(c, t);
             continue;

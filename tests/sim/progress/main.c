@@ -281,6 +281,13 @@ static void try_fenced(struct session *s)
     t.ailment[0] = AILMENT_REPLICA_DISK_HANGS;
     t.ailment[1] = AILMENT_COORDINATOR_DISK_HANGS;
     try_with_seed(s, "5/fenced/leader-hangs", t, 5550100326);
+
+    /* The same, but the leader still reaches the former primary. */
+    t = five;
+    t.longest_ms += PROMPT_MS;
+    t.ailment[0] = AILMENT_PAUSES;
+    t.ailment[3] = AILMENT_COORDINATOR_DISK_HANGS;
+    try_with_seed(s, "5/fenced/primary-pauses", t, 6754978100001);
 }
 
 /* With this seed, the standby whose disk hangs has a greater position than the successor. */
