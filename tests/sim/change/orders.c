@@ -518,6 +518,8 @@ static void remove_participant(struct draft *d)
     for (struct placement *p = d->placement; p < d->placement + d->file.placements; p++) {
         drop(p->replica, &p->replicas, id);
         drop(p->follower, &p->followers, id);
+        if (p->least == participants) /* Otherwise the next loop would never end. */
+            p->least--;
         while (p->replicas < (p->majority ? MAJORITY_MIN : p->least))
             add_replica(d, p);
     }
