@@ -123,16 +123,22 @@ func (r *route) endTurn(s *session) {
 	}
 }
 
+func (r *route) hasEnded() bool {
+	select {
+	case <-r.ended:
+		return true
+	default:
+		return false
+	}
+}
+
 // whileOpen does work in the block's transaction, unless that has ended.
 func (r *route) whileOpen(work func() error) error {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
-	select {
-	case <-r.ended:
+	if r.hasEnded() {
 		return r.refuseLate()
-	default:
-	}
-	if r.isLost {
+	} else if r.isLost {
 		return r.lostError(nil) // Without the cause, a retry loop inside the block ends.
 	}
 	return work()

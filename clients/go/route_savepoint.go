@@ -93,11 +93,15 @@ func (p *savepoint) Commit() error {
 	})
 }
 
-// Rollback also succeeds if the whole transaction is lost, so that a library reports the error that has caused that.
+// Rollback always succeeds. If the whole transaction is lost, a library then reports the error that has caused that. If
+// the block has ended, it has undone the savepoint or failed, and database/sql may be calling from the background.
 func (p *savepoint) Rollback() error {
 	defer p.leave()
-	if err := p.session.route.whileOpen(func() error { p.undo(); return nil }); !hasReason(err, "ROLLED_BACK") {
-		return err
+	r := p.session.route
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	if !r.hasEnded() && !r.isLost {
+		p.undo()
 	}
 	return nil
 }

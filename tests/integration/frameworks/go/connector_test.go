@@ -122,6 +122,28 @@ func TestLibrary_a_cancelled_context_undoes_only_its_transaction(t *testing.T) {
 	})
 }
 
+// database/sql rolls a cancelled transaction back in the background. This test takes its place, and is late.
+func TestConnector_accepts_the_rollback_of_a_cancelled_transaction_after_the_block(t *testing.T) {
+	withLibrary(t, "connector", func(t usage) {
+		var conn *sql.Conn
+		var tx driver.Tx
+		t.is(t.block(func(ctx context.Context) error {
+			short, cancel := context.WithCancel(ctx)
+			defer cancel()
+			t.is(t.create(ctx, t.id+"a"), nil)
+			conn = must(t.db.Conn(ctx))
+			t.is(conn.Raw(func(raw any) (err error) {
+				tx, err = raw.(driver.ConnBeginTx).BeginTx(short, driver.TxOptions{})
+				return err
+			}), nil)
+			return plainLibrary(conn).create(ctx, t.id+"b")
+		}), nil)
+		t.is(tx.Rollback(), nil)
+		t.is(conn.Close(), nil)
+		t.stored("a")
+	})
+}
+
 func TestConnector_refuses_what_a_savepoint_cannot_provide(t *testing.T) {
 	withLibrary(t, "connector", func(t usage) {
 		serializable := func(ctx context.Context) error {
