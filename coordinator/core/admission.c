@@ -126,16 +126,20 @@ static bool wants_turn(const struct coordinator *c, const struct txn *t)
 }
 
 /* If the holder of the turn meets a conflict, another coordinator has the key. The next in the
- * queue would fail as quickly, so the queue rests for about as long as that one needs the key. */
-static void note_turn(struct coordinator *c, const struct txn *t, const struct vote *vote)
+ * queue would fail as quickly, so the queue rests for about as long as that one needs the key.
+ * Only a turn that has got the key can lower the estimate, because the others end early. */
+static void note_turn(struct coordinator *c, const struct txn *t, int i)
 {
     const struct applicant *a = t->lead->applicant;
+    const struct vote *vote = &t->lead->part[i].vote;
     if (MUTANT(LOAD_KEY_NEVER_RESTS))
         return;
     if (a->key == NULL || a->pass.state != PASS_RUNNING || txid_route(&t->head.txid) != 0)
         return;
     if (vote->kind == VOTE_PREPARED) {
-        a->key->vote_us = MAX(c->now_us - a->pass.started_us, a->key->vote_us / 4 * 3);
+        if (t->participants.id[i] == a->participant)
+            a->key->vote_us = a->key->vote_us / 4 * 3;
+        a->key->vote_us = MAX(a->key->vote_us, c->now_us - a->pass.started_us);
     } else if (vote->reason == ASSENT_CONFLICT) {
         a->queue->running_max = 0;
         timer_set(&c->timers, &a->key->rest, c->now_us + MIN(a->key->vote_us, REST_US_MAX));
@@ -162,7 +166,7 @@ void admission_hears(struct coordinator *c, const struct txn *t, int i)
         fair_queue_leave(a->queue, &a->pass, c->now_us);
         c->admission.moved = true;
     }
-    note_turn(c, t, &part->vote);
+    note_turn(c, t, i);
     if (MUTANT(LOAD_NO_KEY_QUEUE))
         return;
     if (part->vote.reason != ASSENT_CONFLICT || c->config.decode == NULL || !wants_turn(c, t))

@@ -3,6 +3,7 @@
 #define ASSENT_MUTANTS 1 /* The linter does not get this flag from the Makefile. */
 
 #include <stdio.h>
+#include <string.h>
 #include <sys/param.h>
 
 #include "lib/base/mutant.h"
@@ -400,6 +401,14 @@ static const char *run_trial(const struct trial *t, uint64_t seed)
     return rig.sim.failed ? rig.sim.failure : NULL;
 }
 
+static bool passes(const struct trial *t, unsigned long seed)
+{
+    const char *violation = run_trial(t, seed);
+    if (violation != NULL)
+        printf("%s, seed %lu: %s\n", t->name, seed, violation);
+    return violation == NULL;
+}
+
 static bool is_found(enum mutant mutant, const char *name)
 {
     mutant_active = mutant;
@@ -418,12 +427,12 @@ int main(int argc, char **argv)
     const unsigned long first = argc > 2 ? strtoul(argv[2], NULL, 10) : 1;
     unsigned long failed = 0, all = seeds * TRIALS;
     verbose = seeds == 1;
-    for (unsigned long i = 0; i < all; i++) {
-        const char *violation = run_trial(&trials[i % TRIALS], first + i / TRIALS);
-        if (violation != NULL)
-            printf("%s, seed %lu: %s\n", trials[i % TRIALS].name, first + i / TRIALS, violation);
-        failed += violation != NULL;
-    }
+    for (unsigned long i = 0; i < all; i++)
+        failed += !passes(&trials[i % TRIALS], first + i / TRIALS);
+    /* With this seed, one coordinator keeps the key, so the others see many failed turns. */
+    for (const struct trial *t = trials; t < trials + TRIALS && !verbose; t++)
+        if (strcmp(t->name, "key/three-homes") == 0)
+            all++, failed += !passes(t, 91261527900001);
 #define FIND(name, what) all++, failed += !is_found(MUTANT_##name, #name);
     if (failed == 0 && !verbose) { /* Otherwise any mutant might seem to be found. */
         OVERLOAD_MUTANT_MAP(FIND)
