@@ -13,7 +13,7 @@ $(sort $(MAKECMDGOALS)):
 else
 
 # The latest release. Change it with `packaging/version --set`, which also updates the client packages.
-VERSION   := 0.5.0
+VERSION   := 0.6.0
 SOVERSION := 0
 prefix    ?= $(if $(filter command,$(origin PREFIX)),$(PREFIX),/usr/local)
 bindir    ?= $(prefix)/bin

@@ -3,7 +3,7 @@ module assent.example/overload
 go 1.27
 
 require (
-	assent.example/assent v0.5.0
+	assent.example/assent v0.6.0
 	github.com/jackc/pgx/v5 v5.14.1
 )
 

@@ -3,7 +3,7 @@
 // and its state.
 
 /** It equals the version in package.json. Different versions share nothing. */
-const VERSION = "0.5.0";
+const VERSION = "0.6.0";
 
 /** @template T @param {string} module @param {T} exports @returns {T} */
 export function firstCopy(module, exports) {

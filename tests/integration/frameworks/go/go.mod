@@ -3,8 +3,8 @@ module assenttest
 go 1.27
 
 require (
-	assent.example/assent v0.5.0
-	assent.example/assent/assentpgx v0.5.0
+	assent.example/assent v0.6.0
+	assent.example/assent/assentpgx v0.6.0
 	github.com/go-sql-driver/mysql v1.11.0
 	github.com/jackc/pgx/v5 v5.14.1
 	github.com/lib/pq v1.12.3

@@ -3,7 +3,7 @@ module traced
 go 1.27
 
 require (
-	assent.example/assent v0.5.0
+	assent.example/assent v0.6.0
 	go.opentelemetry.io/contrib/instrumentation/net/http/otelhttp v0.73.0
 	go.opentelemetry.io/otel v1.48.0
 )
