@@ -177,6 +177,8 @@
     X(DELETIONS_NOT_FILLED, "a copy leaves out the keys that were deleted")                        \
     X(PIECE_COUNTS_EARLY, "a copy counts as far as a piece that is not durable")                   \
     X(FILLED_ABOVE_CEILING, "a donor tells a round that ends above its granted ceiling")           \
+    X(GIVES_WITHOUT_CEILING, "a donor that has no ceiling yet passes keys without sending them")   \
+    X(TAKES_PIECE_WITHOUT_TIME, "a copy continues behind a piece that ends at timestamp 0")        \
     X(MAP_BEHIND_PREPARE, "who connects gets the map behind what goes by it")                      \
     X(IGNORED_VOTE_IS_LOST, "a vote that was ignored for a map is not requested again") \
     X(LOOKUP_COUNTS_TWICE, "a promise for a map takes a repeated lookup for another one")          \

@@ -261,8 +261,10 @@ static void ask(struct participant *p, int placement)
         return;
     if (own_state(p, placement) == REPLICA_JOINING && !may_ask_last(p, placement))
         return;
-    if (f->to == 0)
+    if (f->to == 0) {
+        begin_round(f, f->at.from); /* J7. Version 0.5.0 may have stored a piece up to 0. */
         f->begun_us = p->now_us;
+    }
     f->versions = own_state(p, placement) == REPLICA_FOLLOWING ||
                   (fill_has_versions(f) && node_set_has(&p->fills.give_versions, f->donor));
     if (MUTANT(PROMOTED_GETS_THE_LAST))
@@ -591,6 +593,8 @@ void fill_message(struct participant *p, const struct event *e)
     }
     if (m->status != ASSENT_OK)
         return; /* the timer asks again */
+    if (m->to == 0 && !MUTANT(TAKES_PIECE_WITHOUT_TIME))
+        return; /* J7 in fill_give.c, which a donor of version 0.5.0 does not observe. */
     if (!p->resource->is_piece(p->resource->arg, rows.rest, f->at.from, m->to) ||
         !filled_head_read(&rows, &head)) {
         p->stats.copies_refused++;

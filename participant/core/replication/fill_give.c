@@ -2,7 +2,9 @@
  *
  *   J1  what is told was committed, and nobody will commit at or below `to` any more
  *   J2  the last part waits for all that the donor has prepared and that does not write the asker;
- *       what does waits for the asker */
+ *       what does waits for the asker
+ *   J7  all pieces of a round have one `to`, which is not 0. A piece up to 0 has no rows, so the
+ *       round would lack the keys that it has passed */
 #include "participant/core/replication/fill_give.h"
 
 #include <stdlib.h>
@@ -199,6 +201,8 @@ static bool is_ready(struct participant *p, struct donation *d)
         hlc_ts to = ask->last ? hlc_now(&p->clock, p->stamp_ms) : latest(p, d);
         d->to = to > ask->from ? to : ask->from;
     }
+    if (d->to == 0 && !MUTANT(GIVES_WITHOUT_CEILING))
+        return false; /* J7. After a restart, no ceiling has been granted yet. */
     hlc_merge(&p->clock, d->to);
     cover_ts(p, d->to);
     if (MUTANT(FILLED_ABOVE_CEILING))

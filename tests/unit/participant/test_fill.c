@@ -502,6 +502,18 @@ static void what_is_no_piece_is_not_stored(void **state)
     assert_int_not_equal(asks()->request, request);
 }
 
+static void a_copy_does_not_resume_behind_a_stored_piece_up_to_timestamp_0(void **state)
+{
+    (void)state;
+    struct blob *rows = piece("b", 0);
+    const struct filled_record stored = {.map = 2, .rows = blob_bytes(rows)};
+    r.filled = (struct record){.kind = RECORD_FILLED, .body = filled_record_encode(&stored)};
+    blob_unref(rows);
+    begin_with(map_of(2, REPLICA_COPYING, REPLICA_FULL));
+    wait_us(3 * SECOND);
+    assert_null(asks()->key);
+}
+
 static void who_loses_its_donor_goes_on_with_the_next(void **state)
 {
     (void)state;
@@ -1080,6 +1092,40 @@ static void adopt_with(uint32_t number, struct map_replica self, struct map_repl
     receive(HOME, m);
 }
 
+static void a_donor_begins_no_round_before_its_first_lease(void **state)
+{
+    (void)state;
+    struct msg *ask = msg_new(MSG_FILL_ASK, NULL), *lease = msg_new(MSG_LEASE, NULL);
+    r.lease_ms = 1200;
+    begin(REPLICA_FULL, REPLICA_OUT);
+    adopt_with(2, (struct map_replica){.state = REPLICA_FULL, .ts = hlc_from_ms(BASE_MS)},
+               (struct map_replica){.state = REPLICA_COPYING});
+    ask->fill_ask = (struct msg_fill_ask){.request = 7, .map = 2};
+    receive(OTHER, ask);
+    store_all();
+    assert_null(emitted(EFFECT_READ, MSG_FILL));
+    lease->lease = (struct msg_lease){
+        .map = 2, .sent_us = r.now_us, .lease_us = 1200000, .ceiling = hlc_from_ms(BASE_MS + 3000)};
+    receive(HOME, lease);
+    store_all();
+    assert_non_null(emitted(EFFECT_READ, MSG_FILL));
+}
+
+static void a_piece_up_to_timestamp_0_is_not_stored(void **state)
+{
+    (void)state;
+    begin(REPLICA_FULL, REPLICA_FULL);
+    adopt_with(2, (struct map_replica){.state = REPLICA_COPYING},
+               (struct map_replica){.state = REPLICA_FULL});
+    const uint64_t request = asks()->request;
+    clear();
+    give_piece(request, 1, 0, "b");
+    give_piece(request, 2, hlc_from_ms(BASE_MS), "c");
+    assert_int_equal(records(), 0);
+    wait_us(SECOND / 4);
+    assert_null(asks()->key);
+}
+
 static void watch_from(enum msg_type type, hlc_ts since)
 {
     static const struct client_name client = {"app"};
@@ -1177,6 +1223,10 @@ int main(void)
         cmocka_unit_test_teardown(a_full_disk_is_tested_with_a_write, teardown),
         cmocka_unit_test_teardown(a_new_map_ends_a_lease, teardown),
         cmocka_unit_test_teardown(no_round_is_given_above_the_granted_ceiling, teardown),
+        cmocka_unit_test_teardown(a_donor_begins_no_round_before_its_first_lease, teardown),
+        cmocka_unit_test_teardown(a_piece_up_to_timestamp_0_is_not_stored, teardown),
+        cmocka_unit_test_teardown(a_copy_does_not_resume_behind_a_stored_piece_up_to_timestamp_0,
+                                  teardown),
         cmocka_unit_test_teardown(a_new_map_ends_what_is_given, teardown),
         cmocka_unit_test_teardown(a_round_of_another_donor_waits_for_what_is_in_doubt, teardown),
         cmocka_unit_test_teardown(who_waited_for_locks_is_judged_by_the_map_that_came_meanwhile,
