@@ -7,6 +7,8 @@ import threading
 DEADLINE = int(os.environ["DEADLINE"])
 ATTEMPTS = 30
 PREPARE = re.compile(b"PREPARE TRANSACTION|XA PREPARE")
+# In MySQL, an overlapping prepare begins with this lock. Some drivers send the rest in a further request.
+BRANCH_LOCK = re.compile(rb"DO GET_LOCK\('assent-[0-9a-f]{16}-")
 # These drivers send the begin with the first statement in PostgreSQL.
 JOINED = {"django-settings", "jta", "spring"}
 # These drivers need a request to parse a new statement in PostgreSQL, with or without Assent.
@@ -84,8 +86,8 @@ class LatePrepare:
     def step(self, moment, request, server="gateway"):
         if request == b"PUT":
             self.commit[moment].set()
-        elif server == self.server and PREPARE.search(request):
+        elif server == self.server and ((prepares := PREPARE.search(request)) or BRANCH_LOCK.search(request)):
             awaited = "response" if self.fault == "silent" else "request"
             self.has_overlapped = self.has_overlapped or self.commit[awaited].wait(DEADLINE / 3)
-            if (self.fault, moment) in (("lost", "request"), ("unanswered", "response")):
+            if prepares and (self.fault, moment) in (("lost", "request"), ("unanswered", "response")):
                 raise ConnectionResetError

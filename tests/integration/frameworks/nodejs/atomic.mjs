@@ -76,6 +76,9 @@ function testWith(kinds, name, body) {
   }
 }
 
+// A distant database gets several statements in one request.
+const STEPS_MIN = process.env.DISTANT === "1" ? 12 : 15;
+
 /** Runs one transaction for each step, with the fault in place of that step. */
 async function atEveryStep(attempt, fault) {
   for (let step = 1, steps = 1; step <= steps; step++) {
@@ -84,7 +87,7 @@ async function atEveryStep(attempt, fault) {
       intercept((statement, perform, socket) => (++count === step ? fault(perform, socket) : perform()));
     await attempt(arm);
     if (count >= step) steps++;
-    else assert.ok(step > 15, `only ${count} steps were intercepted`);
+    else assert.ok(step > STEPS_MIN, `only ${count} steps were intercepted`);
   }
 }
 

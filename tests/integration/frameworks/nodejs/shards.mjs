@@ -61,7 +61,10 @@ test("callbacks, listeners and streams work before the first statement", LIMIT, 
       ledger.on("notice", ({ message }) => notices.push(message));
       await new Promise((resolve) => ledger.query("DO 'BEGIN RAISE NOTICE ''heard''; END'", resolve));
       await once(shop.connection.query(insert(id)), "end");
-      assert.deepEqual(await depot.connection.query("SELECT 1 AS n").stream().toArray(), [{ n: 1 }]);
+      // The streams of mysql2 3.0 close before they end, which toArray() takes for an error.
+      const rows = [];
+      await once(depot.connection.query("SELECT 1 AS n").stream().on("data", rows.push.bind(rows)), "end");
+      assert.deepEqual(rows, [{ n: 1 }]);
       throw own;
     };
     await assert.rejects(db.atomic(sources, block), own);
