@@ -133,8 +133,11 @@ describe("deadlocks", { concurrency: 6 }, () => {
       let caught;
       const block = async ({ ledger, shop }) => {
         await add(ledger, row);
+        const waiting = add(shop, row).catch((error) => error);
+        const arrived = `SELECT 1 FROM information_schema.processlist WHERE info LIKE 'UPDATE%${row}%'`;
+        while ((await sql(observers.shop, arrived)).length === 0) await sleep(10);
         doom();
-        caught = await add(shop, row).catch((error) => error);
+        caught = await waiting;
         await add(observers.ledger, row);
       };
       await whileLocked(holders, "shop", row, () => assert.rejects(db.atomic(sources, block), { errno: 1213 }));
