@@ -592,9 +592,12 @@ void fill_message(struct participant *p, const struct event *e)
         f->stage = COPY_FAR;
     }
     if (m->status != ASSENT_OK)
-        return; /* the timer asks again */
-    if (m->to == 0 && !MUTANT(TAKES_PIECE_WITHOUT_TIME))
-        return; /* J7 in fill_give.c, which a donor of version 0.5.0 does not observe. */
+        return;                   /* the timer asks again */
+    bool lacks_time = m->to == 0; /* A donor of version 0.5.0 does not observe J7 (fill_give.c). */
+    if (MUTANT(TAKES_PIECE_WITHOUT_TIME))
+        lacks_time = false;
+    if (lacks_time)
+        return;
     if (!p->resource->is_piece(p->resource->arg, rows.rest, f->at.from, m->to) ||
         !filled_head_read(&rows, &head)) {
         p->stats.copies_refused++;

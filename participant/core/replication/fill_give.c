@@ -201,8 +201,11 @@ static bool is_ready(struct participant *p, struct donation *d)
         hlc_ts to = ask->last ? hlc_now(&p->clock, p->stamp_ms) : latest(p, d);
         d->to = to > ask->from ? to : ask->from;
     }
-    if (d->to == 0 && !MUTANT(GIVES_WITHOUT_CEILING))
-        return false; /* J7. After a restart, no ceiling has been granted yet. */
+    bool lacks_time = d->to == 0; /* J7. After a restart, no ceiling has been granted yet. */
+    if (MUTANT(GIVES_WITHOUT_CEILING))
+        lacks_time = false;
+    if (lacks_time)
+        return false;
     hlc_merge(&p->clock, d->to);
     cover_ts(p, d->to);
     if (MUTANT(FILLED_ABOVE_CEILING))
