@@ -22,7 +22,7 @@ class Histories(Case):
                 for alias in ALIASES:
                     Item.objects.using(alias).create(id=self.id_)
             self.assertEqual((Version.objects.filter(object_id=self.id_).count(), self.stored("shop")),
-                             (commits, commits))
+                             (len(ALIASES) * commits, commits))
 
     def test_auditlog_keeps_an_entry_only_if_the_transfer_commits(self):
         from auditlog.models import LogEntry
