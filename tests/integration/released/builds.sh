@@ -24,7 +24,8 @@ compile_released() {
     ${CC:-cc} $zero -fsyntax-only -x c /dev/null 2>/dev/null || zero=
     git archive "$1" | tar -x -C "$new" &&
         env -u MAKEFLAGS -u MAKELEVEL PKG_CONFIG_PATH="$new:${PKG_CONFIG_PATH-}" \
-            make -C "$new" -j"$(nproc)" OPT_release="-O0 $zero" WARN= MALLOC_release= "${@:3}" \
+            make -C "$new" -j"$(nproc)" OPT_release="-O0 $zero" WARN=-Wno-error=implicit-function-declaration \
+            MALLOC_release= "${@:3}" \
             build/release/{assent,assent-coordinator,assent-participant,libassent.so."$2"} || return 1
     mv -T "$new" "$RELEASED"
 }
