@@ -69,7 +69,10 @@ def restored(timestamp):
     for member in committed:
         answer = call("GET", f"/v1/txn/{member['id']}")
         found = [db.get(prefix + member["id"]) is not None for prefix in (KEYS, "_txn/")]
-        assert {*found, answer["status"] == "committed"} == {member["id"] in kept}, (member, found, answer)
+        # A database deletes the evidence of a generated id after a minute, and cannot vouch for it after a restore.
+        is_old = (int(timestamp) - int(member["timestamp"])) >> 16 > 50000
+        has_committed = answer["status"] == "committed" or is_old and "has committed, but" in answer.get("message", "")
+        assert {*found, has_committed} == {member["id"] in kept}, (member, found, answer)
 
 
 if __name__ == "__main__":
