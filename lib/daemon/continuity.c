@@ -127,6 +127,7 @@ static void job_done(struct storage_job *job)
     struct own_job *own = (struct own_job *)job;
     struct continuity *c = own->owner;
     const struct driver_host *host = &c->driver->host;
+    const bool failed = job->status != ASSENT_OK; /* save_now() hands the job to another thread. */
     blob_unref(own->body);
     own->body = NULL;
     if (own == &c->save && c->stopping) /* No tick may follow. */
@@ -137,7 +138,7 @@ static void job_done(struct storage_job *job)
         host->restart(host->arg, &c->found);
         return;
     }
-    if (job->status != ASSENT_OK && !c->stopping)
+    if (failed && !c->stopping)
         save_later(c);
     arm(c);
     host->stepped(host->arg);
