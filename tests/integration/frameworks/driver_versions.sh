@@ -34,7 +34,8 @@ with_other_drivers() {
 
 # Old drivers have no builds for a current Python, so Debian's runs them.
 python_drivers() {
-    ok 'pip installs these drivers' /usr/bin/python3 -m pip install --quiet --target "$@" 'Django<6' 'SQLAlchemy[asyncio]' || return
+    ok 'pip installs these drivers' /usr/bin/python3 -m pip install --quiet --target "$@" 'Django<6' 'SQLAlchemy[asyncio]' DBUtils ||
+        return
     conforms python env PYTHONPATH="$1:$ROOT/clients/python:$FRAMEWORKS/python" \
         /usr/bin/python3 -B "$FRAMEWORKS/conformance/adapter.py"
 }
