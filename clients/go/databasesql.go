@@ -6,10 +6,13 @@ import (
 	"database/sql/driver"
 	"errors"
 	"fmt"
+	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
+	"weak"
 
 	"assent.example/assent/internal/postgresql"
 	"assent.example/assent/internal/rules"
@@ -162,7 +165,32 @@ func (c *sqlConn) Start(ctx context.Context) (err error) {
 	return err
 }
 
+// askedPools has a weak pointer to each sql.DB whose server was asked whether a pooler is in between.
+var askedPools sync.Map
+
+func (c *sqlConn) askForPooler(ctx context.Context) error {
+	key := weak.Make(c.pool)
+	if _, wasAsked := askedPools.Load(key); wasAsked {
+		return nil
+	}
+	err := postgresql.AskForPooler(func(query string) (int64, error) {
+		result, err := c.conn.ExecContext(context.WithValue(ctx, ownStatement{}, true), query)
+		if err != nil {
+			return 0, err
+		}
+		return result.RowsAffected()
+	}, c.session.number)
+	if err == nil {
+		askedPools.Store(key, true)
+		runtime.AddCleanup(c.pool, askedPools.Delete, any(key))
+	}
+	return err
+}
+
 func (c *sqlConn) beginPostgreSQL(ctx context.Context) (err error) {
+	if err = c.askForPooler(ctx); err != nil {
+		return err
+	}
 	c.session.mark = c.bracket.MarkUnlessDirect(c.session.number)
 	if c.tx, err = c.conn.BeginTx(ctx, &c.options); err != nil {
 		return err

@@ -136,7 +136,9 @@ func (r writtenRow) Scan(targets ...any) error {
 const (
 	// This key in a connection's custom data says whether its default level was last seen to be READ COMMITTED.
 	readCommittedKey = "assent.readCommitted"
-	endTimeout       = 10 * time.Second
+	// This one says whether the server was asked if a pooler is in between.
+	wasAskedKey = "assent.wasAsked"
+	endTimeout  = 10 * time.Second
 )
 
 var errNotPostgreSQL = errors.New("the participant's database is not PostgreSQL")
@@ -236,7 +238,24 @@ func (d database) acquire(ctx context.Context, c *branchConn) error {
 	return nil
 }
 
+func (c *branchConn) askForPooler(ctx context.Context) error {
+	known := c.conn.PgConn().CustomData()
+	if known[wasAskedKey] == true {
+		return nil
+	}
+	err := postgresql.AskForPooler(func(query string) (int64, error) {
+		tag, err := c.conn.Exec(ctx, query)
+		return tag.RowsAffected(), err
+	}, uint64(c.conn.PgConn().PID()))
+	known[wasAskedKey] = err == nil
+	return err
+}
+
 func (c *branchConn) Start(ctx context.Context) (err error) {
+	if err = c.askForPooler(ctx); err != nil {
+		c.Release()
+		return err
+	}
 	c.mark = c.bracket.MarkUnlessDirect(uint64(c.conn.PgConn().PID()))
 	switch begin := postgresql.Begin(c.options); {
 	case c.alone:

@@ -16,6 +16,8 @@ export class Database {
   hasCompounds = false;
   /** Whether some connection has led through a pooler. */
   isPooled = false;
+  /** Whether the server was asked if a connection's process id is its own. */
+  hasAskedForPooler = false;
   /** @type {boolean | undefined} Some proxies close a connection that pipelines commands. The first attempt shows that. */
   passesPipelines;
   /** @type {Branch[]} Earlier blocks have left these names. */ spares = [];

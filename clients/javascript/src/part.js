@@ -136,6 +136,7 @@ export class Part {
     else if (this.#local && hasCompany) this.#writes = new XaWrites(this.session);
     const { session, database } = this;
     const isIdle = session.isIdle?.();
+    if (!database.hasAskedForPooler && this.dialect === postgresql) await this.#askForPooler();
     const query = isIdle && database.isDistant ? this.#postBegin : this.#timedQuery;
     const mark = this.#markToShow(hasCompany || !this.#local);
     const isCompound = database.hasCompounds && (database.isDistant || mark !== undefined);
@@ -152,6 +153,15 @@ export class Part {
       throw error;
     }
     await this.#writes?.begun(counts);
+  }
+
+  /** A pooler's random number can look like a process id. The transaction's begin reports any failure. */
+  async #askForPooler() {
+    const { processID } = this.session.connection;
+    if (isPoolerId(processID)) return;
+    const result = await this.session.query(rules.IS_OWN_PROCESS(`${processID}`)).catch(() => {});
+    this.database.hasAskedForPooler ||= result !== undefined;
+    this.database.isPooled ||= result?.rowCount === 0;
   }
 
   /**

@@ -23,6 +23,11 @@ export const MARK_TRANSACTION = template(
   "SET assent.branch = 'committed %s'; SET LOCAL assent.branch = '%s'",
 );
 
+// It returns a row if the process id that a connection has announced is the server's, and not a pooler's.
+export const IS_OWN_PROCESS = template(
+  "SELECT 1 WHERE pg_catalog.pg_backend_pid() = %s",
+);
+
 // Behind a pooler, it identifies the transaction's session to the participant. It takes no snapshot.
 export const SHOW_MARK = template(
   "SET LOCAL application_name = 'assent-block-%s'",

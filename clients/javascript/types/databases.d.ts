@@ -5,6 +5,8 @@ export class Database {
     hasCompounds: boolean;
     /** Whether some connection has led through a pooler. */
     isPooled: boolean;
+    /** Whether the server was asked if a connection's process id is its own. */
+    hasAskedForPooler: boolean;
     /** @type {boolean | undefined} Some proxies close a connection that pipelines commands. The first attempt shows that. */
     passesPipelines: boolean | undefined;
     /** @type {Branch[]} Earlier blocks have left these names. */ spares: Branch[];

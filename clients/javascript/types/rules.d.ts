@@ -4,6 +4,7 @@ export const LOSS_STATE: RegExp;
 export const CONFLICT_NUMBERS: number[];
 export const LOSS_NUMBERS: number[];
 export function MARK_TRANSACTION(...values: string[]): string;
+export function IS_OWN_PROCESS(...values: string[]): string;
 export function SHOW_MARK(...values: string[]): string;
 export const HAS_ONLY_READ: string;
 export const CHANGED_ROWS: RegExp;

@@ -20,8 +20,8 @@ Identity = tuple[int, int, int]
 """The server's number for a session, and the descriptor and the inode of its socket."""
 
 known: OrderedDict[Identity, int] = OrderedDict()
-pooled: set[str] = set()
-"""The databases to which some connection has led through a pooler."""
+is_direct: dict[str, bool] = {}
+"""False for a database to which some connection has led through a pooler. It lacks those that were not asked yet."""
 
 
 @lru_cache(maxsize=64)
@@ -83,12 +83,20 @@ def taking(connection: Any) -> Iterator[list[str]]:
         remember(identity, fresh)
 
 
+def question(database: str, connection: Any) -> str:
+    """Returns the query whose row proves a connection to PostgreSQL direct, or an empty string if none is needed."""
+    with suppress(Exception):
+        if database not in is_direct and 0 < (number := identify(unwrapped(connection))[0]) <= PID_MAX:
+            return rules.IS_OWN_PROCESS % number
+    return ""
+
+
 def showing(database: str, connection: Any) -> str:
     """Returns the statement that marks a transaction in PostgreSQL, or an empty string for a direct connection."""
     with suppress(Exception):
         identity = identify(unwrapped(connection))
         if not 0 < identity[0] <= PID_MAX:
-            pooled.add(database)
-        if database in pooled:
+            is_direct[database] = False
+        if not is_direct.get(database):
             return rules.SHOW_MARK % remember(identity, known.get(identity) or new_mark())
     return ""

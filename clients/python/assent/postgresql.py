@@ -149,7 +149,12 @@ class PostgresqlBranch(OpenBranch):
 
     async def start(self) -> None:
         self.check()
-        self.begun, self.mark = True, (mark := marks.showing(self.database, self.connection)) and f"{mark}; "
+        self.begun = True
+        if question := marks.question(self.database, self.connection):  # It takes a snapshot, so it runs on its own.
+            await self.enter(is_above=False)
+            marks.is_direct.setdefault(self.database, await self.execute(question) == 1)
+            await self.leave()
+        self.mark = (mark := marks.showing(self.database, self.connection)) and f"{mark}; "
         if not self.bracketed and await self.enter_once():
             self.bracket.watching = self.status() != IDLE
         else:

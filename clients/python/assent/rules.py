@@ -27,6 +27,10 @@ IS_ABOVE_READ_COMMITTED = (
     "SELECT 1 WHERE pg_catalog.current_setting('transaction_isolation') IN ('repeatable read', "
     "'serializable')")
 
+# It returns a row if the process id that a connection has announced is the server's, and not a pooler's.
+IS_OWN_PROCESS = (
+    "SELECT 1 WHERE pg_catalog.pg_backend_pid() = %s")
+
 # Behind a pooler, it identifies the transaction's session to the participant. It takes no snapshot.
 SHOW_MARK = (
     "SET LOCAL application_name = 'assent-block-%s'")

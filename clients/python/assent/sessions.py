@@ -114,7 +114,7 @@ class Session:
         entry: Json = {"database": self.database}
         if mark := marks.known.get(self.identity):
             entry["mark"] = mark
-        if (self.database not in marks.pooled) if self.is_postgresql else mark:
+        if marks.is_direct.get(self.database) if self.is_postgresql else mark:
             entry["session"] = self.number
         return entry | ({"branch": name} if name.startswith("assent-") else {})
 

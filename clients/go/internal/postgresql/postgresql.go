@@ -55,6 +55,19 @@ var hasSeenPooler atomic.Bool
 // NewMark returns a random number that identifies a session in any kind of server.
 func NewMark() uint64 { return minMark + rand.Uint64N(minMark) }
 
+// AskForPooler precedes the first transaction of a connection or a pool, because a pooler's random number can look like
+// a process id.
+func AskForPooler(exec Exec, pid uint64) error {
+	if pid == 0 || pid > maxPID || hasSeenPooler.Load() {
+		return nil
+	}
+	rows, err := exec(fmt.Sprintf(rules.IsOwnProcess, fmt.Sprint(pid)))
+	if err == nil && rows == 0 {
+		hasSeenPooler.Store(true)
+	}
+	return err
+}
+
 // MarkUnlessDirect precedes the opening. It takes the process id that the driver has, or 0, and returns the mark that
 // the transaction will show, or 0.
 func (b *Bracket) MarkUnlessDirect(pid uint64) uint64 {

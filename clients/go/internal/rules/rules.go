@@ -27,6 +27,9 @@ const ForbidCommit = "DECLARE assent_block CURSOR WITH HOLD FOR SELECT pg_catalo
 const IsAboveReadCommitted = "SELECT 1 WHERE pg_catalog.current_setting('transaction_isolation') IN ('repeatable read', " +
 	"'serializable')"
 
+// It returns a row if the process id that a connection has announced is the server's, and not a pooler's.
+const IsOwnProcess = "SELECT 1 WHERE pg_catalog.pg_backend_pid() = %s"
+
 // Behind a pooler, it identifies the transaction's session to the participant. It takes no snapshot.
 const ShowMark = "SET LOCAL application_name = 'assent-block-%s'"
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from abc import ABC, abstractmethod
-from contextlib import suppress
+from contextlib import closing, suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any, Callable, cast
 
@@ -121,6 +121,10 @@ class PostgresqlAlias(Alias):
         return LazyGuard(self.database, self.driver)
 
     def start(self, frame: Frame, enter: Method) -> None:
+        if self.driver.autocommit and (question := marks.question(self.database, self.driver)):
+            with self.wrapper.wrap_database_errors, closing(self.driver.cursor()) as cursor:
+                cursor.execute(question)
+                marks.is_direct.setdefault(self.database, cursor.rowcount == 1)
         if self.guard.session.transaction_status == postgresql.IDLE and shortcut.applies(self.wrapper, enter):
             self.given.autocommit = False
             shortcut.mark_open(self.wrapper, frame.block)

@@ -227,6 +227,7 @@ class Interrupts:
             for driver in others}
         for setup in (each for each in SETUPS if os.environ.get("SETUP", "") in each):
             self.options = "-c role=trial_role" if setup == "with a default role" else "-c lock_timeout=0"
+            self.relay.disguises_pooler = setup == "through PgBouncer"  # With TLS, its numbers stay random.
             with intermediary(setup) as (work, environment):
                 environment |= self.relay.tap_databases(DATABASES, work)
                 if setup == "with TLS":
@@ -239,3 +240,6 @@ class Interrupts:
                 yield first, f"{setup}, no other session is interrupted", bystanders.stop()
                 for adapter in self.adapters:
                     adapter.close()
+            if self.relay.disguises_pooler:
+                assert self.relay.pooler_numbers, "the relay has not seen PgBouncer's numbers"
+                self.relay.disguises_pooler = False

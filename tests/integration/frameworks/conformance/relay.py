@@ -21,6 +21,7 @@ GENERATED_ID = re.compile("0[0-9a-f]{35}")
 NO_POINT = 409, b'{"status": "refused", "reason": "NO_POINT", "message": "from the relay"}'
 UNREACHABLE = 424, b'{"status": "refused", "reason": "UNREACHABLE", "message": "from the relay"}'
 PREFLIGHTS = {"passes": (200, b"{}"), "refused": UNREACHABLE}
+CANCEL_REQUEST, KEY_DATA = bytes.fromhex("0000001004d2162e"), b"K\0\0\0\x0c"  # These are messages of PostgreSQL.
 JUMPS_MS = {"later": 6000, "much-later": 70000, "earlier": -70000}
 LOOKUPS = {"forgotten": FORGOTTEN,
            "mixed": (500, b'{"status": "mixed", "reason": "MIXED", "message": "from the relay"}')}
@@ -172,6 +173,7 @@ class Relay(ThreadingHTTPServer):
         self.on_report = send_report  # It returns the response.
         self.points, self.point_fault, self.after_lapse = 0, "", None
         self.down = False  # Whether each connection is closed without an answer.
+        self.disguises_pooler, self.pooler_numbers = False, {}
         self.keeps_names = False  # Whether a package may keep names for later blocks.
         self.hurried = False  # Whether branches get a short timeout.
         self.distant = False  # Whether a package is told that every database is distant.
@@ -205,6 +207,16 @@ class Relay(ThreadingHTTPServer):
         while True:
             background(self.copy, listener.accept()[0], path)
 
+    def disguised(self, data):
+        """Makes a pooler's number look like a process id, and restores it in a request to cancel."""
+        if data.startswith(CANCEL_REQUEST):
+            return CANCEL_REQUEST + self.pooler_numbers.get(data[12:], data[8:12]) + data[12:]
+        before, found, rest = data.partition(KEY_DATA)
+        if not found or not rest.endswith(b"Z\0\0\0\5I") or len(rest) != 14:
+            return data
+        self.pooler_numbers[rest[4:8]] = rest[:4]
+        return before + found + ((1 << 22) - len(self.pooler_numbers)).to_bytes(4) + rest[4:]
+
     def copy(self, client, path):
         with suppress(OSError), client, socket.socket(socket.AF_UNIX) as server:
             server.connect(path)
@@ -220,6 +232,8 @@ class Relay(ThreadingHTTPServer):
                     if self.proxy == "strict" and data != OPTION_ON:
                         return
                     data = data.replace(OPTION_ON, OPTION_OFF, self.proxy == "deaf")
+                if self.disguises_pooler and name == "ledger":
+                    data = self.disguised(data)
                 request = data if source is client else request
                 self.step("request" if source is client else "response", request, name)
                 (server if source is client else client).sendall(data)

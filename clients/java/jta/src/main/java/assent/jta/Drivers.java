@@ -8,7 +8,9 @@ import java.net.Socket;
 import java.security.SecureRandom;
 import java.sql.Connection;
 import java.sql.DriverManager;
+import java.sql.ResultSet;
 import java.sql.SQLException;
+import java.sql.Statement;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -50,6 +52,7 @@ final class Drivers {
     private static final SecureRandom RANDOM = new SecureRandom();
     private static final Map<Object, Mark> MARKS = Collections.synchronizedMap(new WeakHashMap<>());
     private static final Set<String> WARNINGS = ConcurrentHashMap.newKeySet();
+    private static final Set<String> ASKED = ConcurrentHashMap.newKeySet();
     private static volatile boolean hasSeenPooler;
 
     private Drivers() {
@@ -106,13 +109,30 @@ final class Drivers {
                 (key, known) -> known != null && known.session == physical.number ? known : new Mark(physical.number));
     }
 
+    /** A pooler's random number can look like a process id, so each database's server is asked once. */
+    private static boolean isPoolerId(String database, Connection connection, long id) throws SQLException {
+        boolean isForeign = id <= 0 || id > PID_MAX;
+        if (isForeign || ASKED.contains(database)) {
+            return isForeign;
+        }
+        try (Statement statement = connection.createStatement();
+                ResultSet rows = statement.executeQuery(Rules.IS_OWN_PROCESS.formatted(id))) {
+            isForeign = !rows.next();
+        }
+        if (!connection.getAutoCommit()) {
+            connection.rollback();
+        }
+        ASKED.add(database);
+        return isForeign;
+    }
+
     /**
      * Returns the mark of a connection to PostgreSQL, or 0 if it is direct. No statement of the manager precedes the
      * application's, so the mark stays on the connection. A pooler restores it in each session that it lends to that.
      */
-    static long markBehindPooler(Connection connection) throws SQLException {
+    static long markBehindPooler(String database, Connection connection) throws SQLException {
         Mark mark = markOf(connection);
-        if (mark != null && (mark.session <= 0 || mark.session > PID_MAX)) {
+        if (mark != null && !hasSeenPooler && isPoolerId(database, connection, mark.session)) {
             hasSeenPooler = true;
         }
         if (mark == null || !hasSeenPooler) {

@@ -30,7 +30,7 @@ final class PostgresqlSession extends Session {
             throw new SQLException("the connection to " + source.database + " is broken or already in a transaction",
                     e.getSQLState(), e);
         }
-        mark = Drivers.markBehindPooler(connection);
+        mark = Drivers.markBehindPooler(source.database, connection);
         connection.setAutoCommit(false); // The driver sends BEGIN together with the first statement.
         if (transaction.isolation() != null) {
             execute(transaction.isolation().statement());

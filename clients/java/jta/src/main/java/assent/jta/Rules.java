@@ -24,6 +24,10 @@ final class Rules {
     static final String MARK_TRANSACTION =
             "SET assent.branch = 'committed %s'; SET LOCAL assent.branch = '%s'";
 
+    /** It returns a row if the process id that a connection has announced is the server's, and not a pooler's. */
+    static final String IS_OWN_PROCESS =
+            "SELECT 1 WHERE pg_catalog.pg_backend_pid() = %s";
+
     /** Behind a pooler, it identifies the transaction's session to the participant. It takes no snapshot. */
     static final String SHOW_MARK =
             "SET LOCAL application_name = 'assent-block-%s'";
