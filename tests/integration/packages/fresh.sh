@@ -17,6 +17,7 @@ if [ ! -e "$BUILD/$suite.tar" ]; then
 fi
 mkdir "$root" && tar -x -f "$BUILD/$suite.tar" -C "$root" --exclude='./dev/*'
 cp /etc/{hosts,resolv.conf} "$root/etc"
+[ ! -d /usr/local/share/ca-certificates ] || cp -r --parents /usr/local/share/ca-certificates "$root" # A proxy for pip may need them.
 echo "127.0.1.1 $HOSTNAME" >>"$root/etc/hosts"
 # The system shares this machine's network, so its packages must not start their servers.
 printf '#!/bin/sh\nexit 101\n' | install /dev/stdin "$root/usr/sbin/policy-rc.d"
