@@ -1,6 +1,7 @@
 # shellcheck shell=bash disable=SC2154 # The files that are sourced before this one set the variables.
 # Groups of transactions from database/members.py. Sourced after lib.sh, databases.sh and gateway.sh.
 
+"$PYTHON" -c '' # Its first call installs packages, and says so where the loads write their errors.
 member_loads=()
 
 # The table has no unique id, so that it shows a transaction that was applied twice.
