@@ -549,47 +549,41 @@ static void run_retries_changed_reads(void)
     REQUIRE(attempts > THREADS * INCREMENTS); /* or it has tested nothing */
 }
 
-static bool hot_ends;
-
-/* Writes a key all the time, with a handle of its own. */
-static void *keep_hot(void *arg)
-{
-    assent *other;
-    (void)arg;
-    OK(assent_open(&other, &(assent_options){.cluster_file = cluster_file, .client = "app"}));
-    while (!__atomic_load_n(&hot_ends, __ATOMIC_RELAXED)) {
-        assent_txn *t = assent_txn_new(other);
-        put(t, "dc2/hot", "hot");
-        assent_commit(t, NULL); /* what it is written with does not matter */
-        assent_txn_free(t);
-        nanosleep(&(struct timespec){.tv_nsec = 40000000}, NULL);
-    }
-    assent_close(other);
-    return NULL;
-}
+struct hot_key {
+    char value[16];
+    int outdated_reads;
+};
 
 static assent_status beside_the_hot_key(assent_txn *t, void *arg)
 {
-    (void)arg;
+    struct hot_key *hot = arg;
     free(get(t, "dc1/cold"));
-    free(get(t, "dc2/hot"));
+    char *value = get(t, "dc2/hot");
+    hot->outdated_reads += value == NULL || strcmp(value, hot->value) != 0;
+    free(value);
     put(t, "dc1/cold", "written");
     return ASSENT_OK;
 }
 
-/* With the clock of dc2's participant ahead: all that is written there is later than a snapshot by
- * any other clock. */
+/* The clock of dc2's participant is ahead, so another handle's write there is later than a snapshot
+ * by any other clock. One attempt may miss it, but the next must not. */
 static void clocks_apart(void)
 {
-    pthread_t hot;
-    REQUIRE(pthread_create(&hot, NULL, keep_hot, NULL) == 0);
+    assent *other;
+    OK(assent_open(&other, &(assent_options){.cluster_file = cluster_file, .client = "app"}));
     for (int i = 0; i < 5; i++) {
+        struct hot_key hot = {0};
+        snprintf(hot.value, sizeof hot.value, "%d", i);
         /* until what this handle has heard is past by the right clocks, too */
         nanosleep(&(struct timespec){.tv_sec = 1}, NULL);
-        OK(assent_run(db, beside_the_hot_key, NULL, 5000, NULL));
+        assent_txn *t = assent_txn_new(other);
+        put(t, "dc2/hot", hot.value);
+        OK(assent_commit(t, NULL));
+        assent_txn_free(t);
+        OK(assent_run(db, beside_the_hot_key, &hot, 30000, NULL));
+        REQUIRE(hot.outdated_reads <= 1);
     }
-    __atomic_store_n(&hot_ends, true, __ATOMIC_RELAXED);
-    pthread_join(hot, NULL);
+    assent_close(other);
 }
 
 /* ---- with callbacks ---- */

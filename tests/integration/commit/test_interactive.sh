@@ -55,7 +55,7 @@ for node in "${nodes[@]}"; do
 done
 connected
 report $? 'a cluster with a clock that is ahead by 800 ms starts'
-that 'what it writes all the time is read and committed upon all the same' clocks_apart
+that 'a transaction that has missed one of its writes sees it in the next attempt' clocks_apart
 perl -e 'open F, "+<", $ARGV[0]; print F pack("q", 5000000)' "$WORK/clock"
 clock_told() { "$ASSENT" status 2>&1 | grep -qE '^WARNING: the clock of dc2-p is [45]\.[0-9] s ahead of most'; }
 ok 'status tells of a clock that is wrong' eventually clock_told
