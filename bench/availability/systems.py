@@ -69,7 +69,8 @@ class Assent:
         """Return the number of the cluster map, and the replicas that are not in sync."""
         command: Command = [self.daemons / "assent", "map", "--cluster", self.file, "--dc", f"dc{dc}"]
         found = json.loads(self.network.run(dc, [*command, "--timeout", "3s", "-o", "json"]))
-        replicas = [replica for prefix in found["prefixes"] for replica in prefix["replicas"]]
+        written = [prefix for prefix in found["prefixes"] if prefix["prefix"] != "_txn/"]  # That one has standbys.
+        replicas = [replica for prefix in written for replica in prefix["replicas"]]
         return found["number"], {r["participant"] for r in replicas if r["state"] != "full"}
 
 
