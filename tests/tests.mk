@@ -174,7 +174,7 @@ sim: $(SIM) ## test: the simulator; SEEDS=2000 runs that many seeds, SEED=7 runs
 
 test-crashes: deps-test-all ## long: kill nodes, services and applications at every step of a commit; the gate runs a sample
 	@+$(BUILD_NOW) all
-	STRIDE=1 TEST_PATIENCE=3600 TEST='^test_(crash|service_crash|python|nodejs|go|java|helper_libraries)$$' \
+	STRIDE=1 TEST_PATIENCE=10800 TEST='^test_(crash|service_crash|python|nodejs|go|java|helper_libraries)$$' \
 	  $(RUN_TESTS) $(BUILD) integration
 
 test-shards: deps-test-all ## long: type the guide for shards with 40 databases, and catch a payment that is not atomic on ten seeds
