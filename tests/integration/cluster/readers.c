@@ -83,6 +83,8 @@ static assent_status scan_in_transaction(assent_txn *t, void *arg)
 static void sum(const char *stop_file)
 {
     assent_session *session = assent_session_new(db);
+    /* The keys' timestamps can be ahead of this host's clock, so the handle must see them first. */
+    require(assent_run(db, scan_in_transaction, "start", 0, NULL), "start");
     const assent_ts first = assent_now(db);
     const assent_read_options levels[] = {{.level = ASSENT_STRONG},
                                           {.level = ASSENT_SESSION, .session = session},

@@ -25,7 +25,7 @@ done
 before=$(total)
 databases_cluster c --standbys 1
 ok 'the cluster starts' start_all || finish
-ok 'the standby is verified' eventually stands_by ledger-2
+for node in ledger-2 shop-2; do ok "the standby $node is verified" eventually stands_by $node; done
 gateway_start
 stop ledger-2 && stop shop-2 && stop ledger
 start ledger ASSENT_CRASH_AT=before-database:COMMIT:20 ASSENT_CRASH_PAUSES=1
