@@ -74,9 +74,10 @@ ok 'and the node says so' eventually disk_full 0
 
 # ---- a decision that finds the disk full ----
 
-settled # Otherwise the coordinator could die as it repeats an earlier decision.
+# The only coordinator decides with its ACCEPT record. Its first DECIDE could repeat an outcome that a map lists.
+settled
 stop dc1-c
-start dc1-c ASSENT_CRASH_AT=before-send:DECIDE:1
+start dc1-c ASSENT_CRASH_AT=after-store:ACCEPT:1
 connected
 "$ASSENT" txn --client app --once --timeout 60s -o json put dc1/wait 2 , put dc2/wait 2 , put dc3/wait 2 >"$WORK/client" 2>&1 &
 client=$!
