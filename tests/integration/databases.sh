@@ -81,16 +81,17 @@ server_kill() {
     for p in $all; do eventually is_gone "$p"; done
 }
 
-# Initializing MySQL takes five seconds, so a copy of the empty data directory is kept beside its programs.
-mysql_initialize() {
-    local empty=$MYSQL_BIN/../empty-data
-    flock 9
-    [ ! -d "$empty" ] || { cp -a "$empty" "$WORK/depot/data"; return; }
-    "${as_server[@]}" "$MYSQL_BIN/mysqld" --no-defaults --datadir="$WORK/depot/data" --tmpdir="$WORK/depot" \
-        --loose-innodb-redo-log-capacity=8M --innodb-flush-method=nosync --initialize-insecure || return
-    rm -rf "$WORK/depot/data/auto.cnf" "$empty.new" # Each server creates an id of its own.
-    cp -a "$WORK/depot/data" "$empty.new" && mv "$empty.new" "$empty"
-} 9<"$MYSQL_BIN"
+# data_initialize NAME SERVER COMMAND...: creates $WORK/NAME/data with the command. That takes seconds, so later tests
+# get a copy, as long as the command and the server's program are the same.
+data_initialize() {
+    local data=$WORK/$1/data empty=${XDG_CACHE_HOME:-$HOME/.cache}/assent/empty-data
+    mkdir -p "$empty" || return
+    empty+=/$1-$({ stat -Lc '%n %s %Y' "$2" && id -u && echo "${*//"$WORK"/}"; } | cksum | cut -d ' ' -f 1)
+    [ ! -d "$empty" ] || { cp -a "$empty" "$data"; return; }
+    (cd / && "${as_server[@]}" "${@:3}") || return
+    rm -f "$data/auto.cnf" # Each MySQL server creates an id of its own.
+    cp -a "$data" "$empty.$$" && mv -T "$empty.$$" "$empty" || rm -rf "$empty.$$" # Another test may have been faster.
+} >"$WORK/$1.log" 2>&1
 
 servers_make() {
     servers_create
@@ -111,14 +112,17 @@ servers_create() {
     mkdir -p "$WORK/ledger" "$WORK/shop"
     [ "$(id -u)" != 0 ] || chown nobody: "$WORK/ledger" "$WORK/shop"
     (umask 077 && echo '*:*:*:app:sesame' >"$PGPASSFILE" && printf '[client]\npassword=sesame\n' >"$WORK/shop.cnf")
-    (cd / && "${as_server[@]}" "$PG_BIN/initdb" -D "$WORK/ledger/data" -U root -A trust -E UTF8 --locale=C --no-sync \
-        --wal-segsize=1) >"$WORK/ledger.log" 2>&1
+    data_initialize ledger "$PG_BIN/postgres" "$PG_BIN/initdb" -D "$WORK/ledger/data" -U root -A trust -E UTF8 --locale=C \
+        --no-sync --wal-segsize=1
     sed -i '1i local all app password' "$WORK/ledger/data/pg_hba.conf"
-    (cd / && "${as_server[@]}" mariadb-install-db --no-defaults --datadir="$WORK/shop/data" --tmpdir="$WORK/shop" \
-        --skip-test-db --skip-name-resolve --innodb-log-file-size=8M --auth-root-authentication-method=normal) >"$WORK/shop.log" 2>&1
+    data_initialize shop "$(command -v mariadbd)" mariadb-install-db --no-defaults --datadir="$WORK/shop/data" \
+        --tmpdir="$WORK/shop" --skip-test-db --skip-name-resolve --innodb-log-file-size=8M --auth-root-authentication-method=normal
     server_start ledger
     server_start shop
-    ledger_root "CREATE ROLE app LOGIN PASSWORD 'sesame'; CREATE DATABASE bank OWNER app" postgres
+    # This is the password `sesame`, hashed with one iteration. The usual 4096 would take most of the time of a connection.
+    # shellcheck disable=SC2016
+    local hashed='SCRAM-SHA-256$1:YXNzZW50LXRlc3Rz$WWUGXgS2mNIKBZ6LaNqNe/vzeg9QOo3NVur/tXrKjY0=:S3axu0N8CyQ3/bwr6p5ro7Qn9S8nSBBGxYVagZPfP9s='
+    ledger_root "CREATE ROLE app LOGIN PASSWORD '$hashed'; CREATE DATABASE bank OWNER app" postgres
     shop_root "CREATE DATABASE bank CHARACTER SET utf8mb4; GRANT ALL ON bank.* TO app@localhost IDENTIFIED BY 'sesame'"
     local table="CREATE TABLE account (name varchar(40) PRIMARY KEY, balance bigint NOT NULL CHECK (balance >= 0));
         INSERT INTO account VALUES ('alice', 1000), ('bob', 1000)"
@@ -127,7 +131,8 @@ servers_create() {
     [ -n "${MYSQL_BIN-}" ] || return 0
     mkdir "$WORK/depot"
     [ "$(id -u)" != 0 ] || chown nobody: "$WORK/depot"
-    mysql_initialize >"$WORK/depot.log" 2>&1
+    data_initialize depot "$MYSQL_BIN/mysqld" "$MYSQL_BIN/mysqld" --no-defaults --datadir="$WORK/depot/data" \
+        --tmpdir="$WORK/depot" --loose-innodb-redo-log-capacity=8M --innodb-flush-method=nosync --initialize-insecure
     server_start depot
     depot_root "CREATE DATABASE bank; CREATE USER app@localhost IDENTIFIED BY 'sesame';
         GRANT ALL ON bank.* TO app@localhost; GRANT XA_RECOVER_ADMIN ON *.* TO app@localhost"

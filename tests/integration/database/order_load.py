@@ -42,7 +42,8 @@ def die_at(step, id):
 
 def with_branches(db, id):
     ledger = psycopg2.connect(os.environ["LEDGER"])
-    shop = pymysql.connect(unix_socket=str(WORK / "shop/socket"), user="app", password="sesame", database="bank")
+    shop = pymysql.connect(unix_socket=str(WORK / "shop/socket"), user="app", password="sesame", database="bank",
+                           ssl_disabled=True)  # Otherwise PyMySQL parses all trusted certificates.
     with db.atomic(ledger=ledger, shop=shop, id=id, within=2):
         for connection in ledger, shop:
             connection.cursor().execute("INSERT INTO item (id) VALUES (%s)", [id])

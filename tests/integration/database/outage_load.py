@@ -15,7 +15,7 @@ client = assent.Client([os.environ["GATEWAY"]], timeout=int(os.environ["DEADLINE
 def transfer(account):
     ledger = psycopg2.connect(os.environ["LEDGER"])
     shop = pymysql.connect(unix_socket=os.environ["WORK"] + "/shop/socket", user="app", password="sesame",
-                           database="bank")
+                           database="bank", ssl_disabled=True)
     name = uuid.uuid4().hex
     try:
         with client.atomic({"ledger": ledger, "shop": shop}):

@@ -10,7 +10,7 @@ def connect(database):
     work = os.environ["WORK"]
     if database != "ledger":
         return pymysql.connect(unix_socket=f"{work}/{database}/socket", user=os.environ["TABLE_OWNER"],
-                               password="sesame", database="bank", autocommit=True).cursor()
+                               password="sesame", database="bank", autocommit=True, ssl_disabled=True).cursor()
     connection = psycopg2.connect(host=f"{work}/ledger", user="app", dbname="bank")
     connection.autocommit = True
     return connection.cursor()
