@@ -56,7 +56,7 @@ def address_of(database: str) -> dict[str, str | int]:
 
 def connect(database):
     if database != "ledger":
-        return pymysql.connect(**address_of(database), autocommit=True, ssl_disabled=True)
+        return pymysql.connect(**address_of(database), autocommit=True)
     connection = psycopg2.connect(**address_of(database))
     connection.autocommit = True
     return connection
