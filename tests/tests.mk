@@ -67,7 +67,13 @@ $(BUILD)/tests/%.o: ALL_CFLAGS += $(call pkg-cflags,cmocka) -Wno-deprecated-decl
 # Optimizing the code of the unit tests takes longer than it saves. Without optimization, GCC takes a sanitizer's own
 # tests for null pointers as overlapping arguments.
 $(BUILD)/tests/unit/%.o: ALL_CFLAGS += -O0 -U_FORTIFY_SOURCE $(if $(filter %san,$(VARIANT)),-Wno-restrict)
-$(UNIT_TESTS): LIBS = $(call pkg,cmocka)
+# Under the address sanitizer, the same holds for the programs that mostly wait. The two warnings need optimization.
+ifeq ($(VARIANT),asan)
+$(addprefix $(BUILD)/,chaos/%.o tools/%.o participant/database/%.o): \
+  ALL_CFLAGS += -O0 -U_FORTIFY_SOURCE -Wno-restrict -Wno-maybe-uninitialized
+endif
+# gold links a unit test in a third of the usual linker's time.
+$(UNIT_TESTS): LIBS = $(call pkg,cmocka) $(call if-links,-fuse-ld=gold)
 $(UNIT_TESTS): %: %.o $(ALL_ARCHIVES)
 	$(LINK)
 
