@@ -46,7 +46,12 @@ class Job:
         self.folder = Path(test.build, "failed", f"{test.name.replace('/', '-')}.{os.getpid()}")
         shutil.rmtree(self.folder, ignore_errors=True)
         self.folder.mkdir(parents=True)
-        environment = os.environ | {"TEST_EVIDENCE": str(self.folder.resolve())}
+        memory = os.environ.get("MEMORY_DIR")
+        self.settings = {name: os.environ[name] for name in SETTINGS if name in os.environ}
+        if memory and not test.needs_disk:
+            self.settings["TMPDIR"] = memory
+        environment = os.environ | self.settings | {"TEST_EVIDENCE": str(self.folder.resolve())}
+        environment.pop("MEMORY_DIR", None)
         with contextlib.suppress(FileNotFoundError):  # A test that calls make must not link the programs again.
             environment["ASSENT_BUILD_VERSION"] = Path(test.build, "version").read_text().strip()
         # Tests discard the errors of many commands. Next to a shared libasan, only UBSan's summary reaches the file.
@@ -115,7 +120,7 @@ class Job:
         if not self.failed:
             shutil.rmtree(self.folder)
             return "\n      ".join([f"{'part' if self.skipped else 'ok':6}{self.summary()}", *NOTES.findall(output)])
-        settings = [f"{name}={os.environ[name]}" for name in SETTINGS if name in os.environ]
+        settings = [f"{name}={value}" for name, value in self.settings.items()]
         settings += re.findall(r"^# (SEED=\d+)$", output, re.M)[:1]
         command = ["env", *settings, *self.test.command] if settings else self.test.command
         (self.folder / "command").write_text(shlex.join(command) + "\n")

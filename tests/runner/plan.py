@@ -15,6 +15,9 @@ SANITIZERS = ["asan", "ubsan", "tsan"]
 
 # The subjects of these scripts are not written in C, so a sanitizer's build skips them.
 NOT_SANITIZED = r"/frameworks/|/test_helper_|/test_chart|/tooling/test_(?!cli_reference|layers|scaling)"
+# These scripts need their files on a disk, as does each that mentions `assent doctor`, which objects to data in memory.
+# The chaos harness must be able to kill a node during a sync, and the others run the doctor from another file.
+ON_DISK = r"/chaos/|/operations/|/test_overload"
 # The tests for the thread sanitizer. Add one when a program gets a thread that none of these starts.
 THREADED = [
     "storage", "store_pages", "log_queue", "transport", "restart", "client_keys",  # The daemons.
@@ -71,6 +74,11 @@ class Test:
     @property
     def usual_seconds(self) -> int:
         return times.read()[self.name].seconds if self.name in times.read() else times.SHORT_SECONDS
+
+    @property
+    def needs_disk(self) -> bool:
+        scripts = [word for word in self.command if word.endswith(".sh")]
+        return any(re.search(ON_DISK, script) or "doctor" in Path(script).read_text() for script in scripts)
 
     @property
     def tiers(self) -> list[str]:

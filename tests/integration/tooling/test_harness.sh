@@ -111,6 +111,10 @@ logs=$(sed -n 's/^ *logs: *//p' <<<"$said")
 is 'a failed test leaves its files' "$(cat "$logs"/*/node.log)" clue
 like 'and its whole output' "$(cat "$logs/output")" '^ok 1 - fine' '^not ok 2 - sum'
 TEST_EVIDENCE=$WORK fails 'and a command that repeats it' 1 '^not ok 2 - sum' sh -c "$(sed -n 's/^ *repeat: //p' <<<"$said")"
+mkdir "$WORK/memory"
+like 'a test has its files in MEMORY_DIR, also when it is repeated' "$(MEMORY_DIR=$WORK/memory run_test "is place \${WORK%/*} none")" \
+    "got: +$WORK/memory\$" "repeat: env.* TMPDIR=$WORK/memory "
+like 'unless it needs a disk' "$(MEMORY_DIR=$WORK/memory run_test "is 'the place for the doctor' \${WORK%/*} none")" "got: +${WORK%/*}\$"
 fails 'an unknown kind is refused' 64 "'units' is not a kind" tests/run build/release units
 TEST=absent fails 'and so is a selection without tests' 64 "no test has 'absent'" tests/run build/release integration
 
