@@ -19,6 +19,12 @@ enum role { ROLE_NONE = 0, ROLE_COORDINATOR = 1, ROLE_PARTICIPANT = 2, ROLE_CLIE
 /* "coordinator", "participant", "client" or "?". */
 const char *role_name(enum role role);
 
+/* The protocol of this build, and the oldest one that it works with, which is that of the release
+ * before it. Both numbers apply to the nodes, to libassent and to the gateway's HTTP API. */
+#define PROTOCOL_VERSION     7
+#define PROTOCOL_MIN         6
+#define PROTOCOL_MIN_RELEASE "0.6.0"
+
 /* What a build can do, as its hello says: a bit each, never given again. */
 #define UNDERSTANDS_MAPS        (1u << 0) /* maps that bring a cluster file, and leases */
 #define UNDERSTANDS_FEED        (1u << 1)
