@@ -175,10 +175,9 @@ static bool disk_faults_work(const struct site *site)
     return false;
 }
 
-/* Without leases, the cluster does not promise progress during faults, so there are no probes. */
 static bool open_probe_clients(struct run *r)
 {
-    if (r->scenario->lease_ms == 0 || r->site->plan.n == 0 || r->scenario->loads == 0)
+    if (r->site->plan.n == 0 || r->scenario->loads == 0)
         return true;
     for (int dc = 0; dc < r->scenario->datacenters; dc++) {
         r->probe_client[dc] = site_client(r->site, dc);

@@ -5,7 +5,6 @@
 int main(int argc, char **argv)
 {
     struct coordinator_node *node = coordinator_node_new();
-    coordinator_node_await_first_maps(node);
     struct node_role role = coordinator_node_role(node);
     int status = daemon_main(&role, argc, argv);
     coordinator_node_free(node);

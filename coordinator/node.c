@@ -8,18 +8,16 @@
 #include "lib/cluster/loss.h"
 #include "lib/cluster/changes.h"
 #include "lib/cluster/files.h"
-#include "lib/cluster/older.h"
 #include "lib/cluster/plan.h"
 #include "lib/protocol/map_history.h"
 #include "coordinator/planning.h"
 #include "coordinator/core/core.h"
 #include "coordinator/store.h"
-#include "lib/protocol/causes/released.h"
+#include "lib/protocol/causes/stored_text.h"
 #include "lib/wire/ops_codec.h"
 
 struct coordinator_node {
     uint32_t places;
-    bool awaits_first_maps;
     struct coordinator *core;
     struct coordinator_store *store;
     const struct cluster *cluster;   /* in force */
@@ -27,7 +25,6 @@ struct coordinator_node {
     struct cluster_files files;
     struct coordinator_files ask;
     struct step_cache planning;
-    bool leased; /* so it was before this start */
 };
 
 struct coordinator_node *coordinator_node_new(void)
@@ -40,11 +37,6 @@ struct coordinator_node *coordinator_node_new(void)
 void coordinator_node_set_places(struct coordinator_node *n, uint32_t places)
 {
     n->places = places;
-}
-
-void coordinator_node_await_first_maps(struct coordinator_node *n)
-{
-    n->awaits_first_maps = true;
 }
 
 void coordinator_node_free(struct coordinator_node *n)
@@ -96,43 +88,6 @@ static struct blob *next_step(void *arg, const struct map *now, const struct obs
         planning_next(&n->planning, &(struct view){.cluster = n->cluster, .map = now}, observed);
     *empty = step->kind == STEP_START_EMPTY ? step->placement : -1;
     return step->kind == STEP_ACTIVATE ? step->text : NULL;
-}
-
-static struct blob *adapt(void *arg, const struct map *now, struct blob *ordered)
-{
-    struct coordinator_node *n = arg;
-    return planning_adapt(&n->planning, &(struct view){.cluster = n->cluster, .map = now}, ordered);
-}
-
-static bool has_new_master(const struct map *planned, struct bytes text)
-{
-    char why[DETAIL_BYTES_MAX];
-    struct cluster *next =
-        cluster_parse((const char *)text.data, text.len, "the file", why, sizeof why);
-    bool has = false;
-    for (int i = 0; next != NULL && i < next->placements; i++)
-        has |= next->placement[i].merge && map_awaits(&planned->placement[i]);
-    cluster_free(next);
-    return has;
-}
-
-static const char *new_setting(struct bytes text, uint32_t feature)
-{
-    char why[DETAIL_BYTES_MAX];
-    struct cluster *next =
-        cluster_parse((const char *)text.data, text.len, "the file", why, sizeof why);
-    if (next == NULL)
-        return NULL;
-    const char *setting = cluster_setting_beyond(next, ~feature);
-    if (feature == UNDERSTANDS_HEALTH && next->slow_replica_ms != 0)
-        setting = "slow-replica";
-    for (int i = 0; feature == UNDERSTANDS_HEALTH && i < next->nodes; i++)
-        if (next->node[i].database.dialect == SQL_SERVICE)
-            setting = "service";
-        else if (next->node[i].database.journal != NULL)
-            setting = "journal";
-    cluster_free(next);
-    return setting;
 }
 
 static int participants_of(const struct cluster *cluster, node_id *out)
@@ -234,7 +189,7 @@ static struct blob *history(void *arg, const struct map *now, const struct map *
     if (next->cause == MAP_FAILOVER)
         loss_write_failover(&text, cluster, now, next);
     if (next->cause == MAP_LOST) {
-        note_disks(arg, next, RELEASED_FULL_DISK, coordinator_hears_no_room, &text);
+        note_disks(arg, next, STORED_FULL_DISK, coordinator_hears_no_room, &text);
         note_disks(arg, next, "hung disk: ", coordinator_hears_hung_disk, &text);
     }
     cluster_changes(cluster, described, now, next, &text);
@@ -277,15 +232,13 @@ static struct coordinator *core_new(struct coordinator_node *n, const struct nod
     config.databases = databases_of(cluster);
     config.services = services_of(cluster);
     config.places = n->places;
-    config.awaits_first_maps = n->awaits_first_maps;
     config.decode = ops_decode;
     config.free_ops = ops_free;
     n->cluster = cluster;
     n->self = start->self;
     config.joins = start->self->replaced || start->self->added;
-    n->ask = (struct coordinator_files){
-        n,           plan,          describe,   name,      history, merges, has_new_master,
-        new_setting, are_neighbors, has_target, next_step, adapt};
+    n->ask = (struct coordinator_files){n,      plan,          describe,   name,     history,
+                                        merges, are_neighbors, has_target, next_step};
     config.files = &n->ask;
     struct map *first = cluster_map(cluster);
     config.lease_ms = cluster->lease_ms;
@@ -299,7 +252,6 @@ static struct coordinator *core_new(struct coordinator_node *n, const struct nod
 static bool restore(void *arg, const struct record *record)
 {
     struct coordinator_node *n = arg;
-    n->leased |= record->kind == RECORD_LEASED || record->kind == RECORD_MAP_CHOSEN;
     return coordinator_restore(n->core, record);
 }
 
@@ -354,10 +306,6 @@ static assent_status node_open(void *arg, const struct node_start *start, uint32
                  "(docs/guides/nodes.md), do not edit its database");
     if (status != ASSENT_OK)
         return status;
-    if (n->leased && start->cluster->lease_ms == 0) {
-        snprintf(why, why_size, "%s", NODE_WITHOUT_LEASE);
-        return ASSENT_CONFIG;
-    }
     coordinator_each(n->core, check_epoch, &check);
     if (check.foreign && coordinator_map(n->core)->described == 0) {
         snprintf(
@@ -397,19 +345,6 @@ static void deny_order(void *arg, const struct event *e, const char *why, struct
 static uint64_t deadline(void *arg)
 {
     return coordinator_deadline(((struct coordinator_node *)arg)->core);
-}
-
-static struct msg *map_for_client(void *arg, const struct msg *chosen, uint32_t understands)
-{
-    const struct coordinator_node *n = arg;
-    struct blob *body =
-        cluster_map_for_older(n->cluster, blob_bytes(chosen->map.body), understands);
-    if (body == NULL)
-        return NULL;
-    struct msg *older = msg_new(MSG_MAP_CHOSEN, NULL);
-    older->map.oldest = chosen->map.oldest;
-    older->map.body = body;
-    return older;
 }
 
 static void stop(void *arg)
@@ -548,7 +483,6 @@ struct node_role coordinator_node_role(struct coordinator_node *n)
         .step = step,
         .deny_order = deny_order,
         .deadline = deadline,
-        .map_for_client = map_for_client,
         .stop = stop,
         .idle = idle,
         .status = status,

@@ -10,8 +10,6 @@ struct coordinator_node *coordinator_node_new(void);
 void coordinator_node_free(struct coordinator_node *n);
 /* Sets `places` of struct coordinator_config, before the node opens. */
 void coordinator_node_set_places(struct coordinator_node *n, uint32_t places);
-/* Sets `awaits_first_maps` of struct coordinator_config, before the node opens. */
-void coordinator_node_await_first_maps(struct coordinator_node *n);
 /* Borrows n. */
 struct node_role coordinator_node_role(struct coordinator_node *n);
 

@@ -18,9 +18,6 @@ bool planning_pending(struct step_cache *c, const struct map *map);
 /* Returns the next step of that target. It is valid until the next call. */
 const struct plan_step *planning_next(struct step_cache *c, const struct view *active,
                                       const struct observed *observed);
-/* Returns the file to activate for a client that does not know targets, which the caller releases.
- * Such a client may change only the clients while a target is pending; else it returns NULL. */
-struct blob *planning_adapt(struct step_cache *c, const struct view *active, struct blob *ordered);
 void planning_free(struct step_cache *c);
 
 #endif

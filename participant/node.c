@@ -25,7 +25,6 @@ struct participant_node {
     struct kv_resource *resource;
     struct kv_store *kv;
     struct participant *core;
-    bool leased; /* so it was before this start */
     struct sql_key database_key;
     struct participant_database database;
     struct recorder *recorder; /* It is NULL unless the core is running. */
@@ -373,7 +372,6 @@ static void restore(void *arg, const struct record *prepared)
 static bool restore_note(void *arg, const struct record *record)
 {
     struct participant_node *n = arg;
-    n->leased |= record->kind == RECORD_LEASED || record->kind == RECORD_MAP_CHOSEN;
     return restore_record(n, record);
 }
 
@@ -403,10 +401,6 @@ static assent_status node_open(void *arg, const struct node_start *start, uint32
                  "a prepared record is damaged; replace this node "
                  "(docs/guides/nodes.md), do not edit its database");
         return ASSENT_CORRUPT;
-    }
-    if (n->leased && start->cluster->lease_ms == 0) {
-        snprintf(why, why_size, "%s", NODE_WITHOUT_LEASE);
-        return ASSENT_CONFIG;
     }
     if (r.foreign != 0 && participant_map(n->core)->described == 0) {
         snprintf(
@@ -556,9 +550,7 @@ static struct node_set partners(void *arg)
 {
     const struct participant_node *n = arg;
     const struct participants members = cluster_roll(n->cluster, n->self, n->roll_forced);
-    struct node_set all = {0};
-    if (n->cluster->lease_ms > 0)
-        all = map_sharers(participant_map(n->core), n->self);
+    struct node_set all = map_sharers(participant_map(n->core), n->self);
     for (int i = 0; i < members.n; i++)
         node_set_add(&all, members.id[i]);
     return all;

@@ -147,10 +147,10 @@ static bool is_restored(const struct scenario *s, const struct cluster_node *nod
     return false;
 }
 
-/* Only an application's gateways write receipts, and their majority prefix needs leases. */
+/* Only an application's gateways write receipts. */
 static bool has_majority_receipts(const struct scenario *s)
 {
-    return scenario_has_application(s) && s->lease_ms != 0 && s->datacenters >= MAJORITY_MIN;
+    return scenario_has_application(s) && s->datacenters >= MAJORITY_MIN;
 }
 
 static bool may_have_primaries(const struct scenario *s)

@@ -21,7 +21,6 @@
 #define AFTER_US   UINT64_C(3000000)  /* of load once they go on */
 #define STATE_US   200000             /* between two looks at the followers */
 #define AGAIN_US   200000
-#define LEASE_MS   1200
 
 static volatile sig_atomic_t interrupted;
 
@@ -188,7 +187,7 @@ static void describe(struct scenario *s, const struct trial *t, int first)
                            .retention_ms = RETENTION_MS_DEFAULT,
                            .in_doubt_ms = IN_DOUBT_TIMEOUT_MS,
                            .txid_skew_ms = TXID_SKEW_MS_DEFAULT,
-                           .lease_ms = LEASE_MS};
+                           .lease_ms = LEASE_MS_DEFAULT};
     for (int a = 0; a < s->datacenters; a++) {
         snprintf(s->datacenter[a], sizeof s->datacenter[a], "%s", terms->datacenter[first + a]);
         for (int b = 0; b < s->datacenters; b++)

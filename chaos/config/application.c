@@ -227,8 +227,6 @@ bool application_read(const struct scenario_document *d, struct scenario *s, str
     for (; s->servers < (int)d->databases; s->servers++)
         if (!read_server((struct entry){s, c, KEY_DATABASES, s->servers}, &d->database[s->servers]))
             return false;
-    if (s->servers > 0 && d->times.lease == NULL)
-        s->lease_ms = LEASE_MS_NEW;
     for (enum limit limit = 0; limit < LIMITS; limit++)
         s->limit[limit] = limit == LIMIT_LATE ? 0 : LIMIT_NONE;
     return read_application((struct entry){s, c, KEY_APPLICATION, -1}, &d->application) &&

@@ -145,6 +145,7 @@ static bool read_top(struct reading *r)
     s->retention_ms = RETENTION_MS_DEFAULT;
     s->in_doubt_ms = IN_DOUBT_TIMEOUT_MS;
     s->txid_skew_ms = TXID_SKEW_MS_DEFAULT;
+    s->lease_ms = LEASE_MS_DEFAULT;
     s->coordinators = COORDINATORS;
     s->participants = PARTICIPANTS;
     uint32_t jitter_ms = 0;

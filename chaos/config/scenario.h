@@ -160,8 +160,7 @@ struct scenario {
     char *branch_program; /* It prepares the branches of the sql workload. NULL: there are none. */
     uint32_t spares; /* mask of datacenters that may get a node later, not by a fault: the demo's */
     enum keeping keeping; /* of "all/": technique.h has others than KEEPING_ALL */
-    uint32_t retention_ms, in_doubt_ms, txid_skew_ms; /* of the cluster file */
-    uint32_t lease_ms;                                /* the same; 0: replicas are not dropped */
+    uint32_t retention_ms, in_doubt_ms, txid_skew_ms, lease_ms; /* of the cluster file */
     uint32_t progress_ms; /* The limit of the progress check; 0 selects the default. */
     int placements;
     struct scenario_placement placement[SCENARIO_PLACEMENTS_MAX];

@@ -109,7 +109,7 @@ static bool check_times(const struct scenario *s, struct complaint *c)
         return complain(c, KEY_TIMES, -1, "a time is 0: each time must be positive");
     if (s->in_doubt_ms > DURATION_MS_MAX || s->retention_ms > DURATION_MS_MAX)
         return complain(c, KEY_TIMES, -1, "a time is more than 24h: shorten it");
-    if (s->lease_ms != 0 && (s->lease_ms < LEASE_MS_MIN || s->lease_ms > LEASE_MS_MAX))
+    if (s->lease_ms < LEASE_MS_MIN || s->lease_ms > LEASE_MS_MAX)
         return complain(c, KEY_TIMES, -1, "lease (%u ms) is not from %u ms to %u ms", s->lease_ms,
                         LEASE_MS_MIN, LEASE_MS_MAX);
     if (s->retention_ms / 4 < s->txid_skew_ms)
@@ -124,9 +124,6 @@ static bool check_times(const struct scenario *s, struct complaint *c)
                         "the calm phase (%u ms) is at least as long as the run (%u ms): shorten "
                         "calm, or lengthen duration",
                         s->calm_ms, s->duration_ms);
-    if (s->progress_ms != 0 && s->lease_ms == 0)
-        return complain(c, KEY_PROGRESS, -1,
-                        "the progress check needs leases: add times.lease, or remove progress");
     if (s->settle_ms == 0 || s->settle_ms > DURATION_MS_MAX)
         return complain(c, KEY_SETTLE, -1, "settle must be more than 0, and at most 24h");
     return true;
@@ -350,14 +347,14 @@ static int least_datacenters(enum fault_kind kind)
     }
 }
 
-/* Clusters change only with a lease. The last participants are those that can be lost. */
+/* The last participants are those that can be lost. */
 static bool can_change(const struct scenario *s)
 {
-    return s->lease_ms > 0 && s->participants > 1;
+    return s->participants > 1;
 }
 
-static const char change_needs[] = "changes the cluster: that needs a lease (times.lease) and at "
-                                   "least 2 participants in each datacenter";
+static const char change_needs[] =
+    "changes the cluster: that needs at least 2 participants in each datacenter";
 
 /* Whether a fault of the application's path can strike at random. */
 static bool suits_application(const struct scenario *s, enum fault_kind kind)
@@ -415,10 +412,9 @@ static bool check_restore(const struct scenario *s, int i, struct complaint *c)
     snprintf(prefix, sizeof prefix, "p/%s/", f->target);
     if (!find_node(s, f->target, &role))
         return complain(c, KEY_FAULTS, i, "%s: name one node as the target", kind);
-    if (s->lease_ms == 0 || (role == ROLE_COORDINATOR && s->coordinators < 3))
-        return complain(
-            c, KEY_FAULTS, i,
-            "%s: it needs times.lease, and at least 3 coordinators to restore one of them", kind);
+    if (role == ROLE_COORDINATOR && s->coordinators < 3)
+        return complain(c, KEY_FAULTS, i,
+                        "%s: it needs at least 3 coordinators to restore one of them", kind);
     if (role == ROLE_PARTICIPANT && !(prefix_exists(s, prefix) && scenario_is_majority(s, prefix)))
         return complain(c, KEY_FAULTS, i,
                         "%s: %s holds data that no other node has: name a participant whose prefix "
@@ -546,9 +542,8 @@ static bool check_placements(const struct scenario *s, struct complaint *c)
             if (strcmp(s->placement[k].prefix, p->prefix) == 0)
                 return complain(c, KEY_PLACEMENT, i, "prefix \"%s\" is listed twice: remove one",
                                 p->prefix);
-        if (p->majority && (s->lease_ms == 0 || s->datacenters < MAJORITY_MIN))
-            return complain(c, KEY_PLACEMENT, i,
-                            "'writes: majority' needs times.lease and at least %d datacenters",
+        if (p->majority && s->datacenters < MAJORITY_MIN)
+            return complain(c, KEY_PLACEMENT, i, "'writes: majority' needs at least %d datacenters",
                             MAJORITY_MIN);
     }
     return true;

@@ -32,8 +32,7 @@ static void write_cluster(const struct scenario *s, FILE *out)
             "\ntimes:\n  retention: %" PRIu32 "ms\n  in-doubt-timeout: %" PRIu32
             "ms\n  txid-skew: %" PRIu32 "ms\n",
             s->retention_ms, s->in_doubt_ms, s->txid_skew_ms);
-    if (s->lease_ms != 0)
-        fprintf(out, "  lease: %" PRIu32 "ms\n", s->lease_ms);
+    fprintf(out, "  lease: %" PRIu32 "ms\n", s->lease_ms);
     fputs(s->placements > 0 ? "\nplacement:\n" : "", out);
     for (int i = 0; i < s->placements; i++)
         fprintf(out, "  - {prefix: %s, writes: %s}\n", s->placement[i].prefix,

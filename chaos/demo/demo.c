@@ -26,7 +26,6 @@
 #define CUT_AFTER_MS   2000
 #define CUT_BOUND_MS   5000
 #define LATENCY_MS     10000
-#define LEASE_MS       1200
 #define LOST_BOUND_MS  10000
 #define CHANGE_US      30000000
 #define LOST_WRITES    20
@@ -493,7 +492,7 @@ int demo_main(const char *dir, bool keep)
             "Each line marked \"held\" is a check that passed.\n\n"
             "0. Start three datacenters: virginia, ireland and tokyo (round trips of 80, 140 and "
             "220 ms)");
-    bool up = emulated_open(&d.cluster, dir, 3, LEASE_MS);
+    bool up = emulated_open(&d.cluster, dir, 3);
     check(&d, up && emulated_wait_ready(&d.cluster),
           "three coordinators and three participants are connected");
     if (d.failed == 0)
@@ -516,7 +515,7 @@ int latency_main(const char *dir, int coordinators)
     static struct demo d;
     struct tellers t = {0};
     uint64_t start = emulated_now_ms();
-    bool up = emulated_open(&d.cluster, dir, coordinators, 0);
+    bool up = emulated_open(&d.cluster, dir, coordinators);
     check(&d, up && emulated_wait_ready(&d.cluster),
           "%d coordinator%s and three participants are connected", coordinators,
           coordinators == 1 ? ", in virginia," : "s");

@@ -29,18 +29,18 @@ void emulated_sleep_ms(unsigned ms)
     chaos_sleep_us((uint64_t)ms * 1000);
 }
 
-bool emulated_open(struct emulated *e, const char *dir, int coordinators, uint32_t lease_ms)
+bool emulated_open(struct emulated *e, const char *dir, int coordinators)
 {
     struct scenario *s = &e->scenario;
     *s = (struct scenario){.datacenters = EMULATED_DATACENTERS,
                            .coordinators = coordinators,
                            .participants = 1,
-                           .spares = lease_ms == 0 ? 0 : 1U << (EMULATED_DATACENTERS - 1),
+                           .spares = 1U << (EMULATED_DATACENTERS - 1),
                            .retention_ms = RETENTION_MS_DEFAULT,
                            .in_doubt_ms = IN_DOUBT_TIMEOUT_MS,
                            .txid_skew_ms = TXID_SKEW_MS_DEFAULT,
-                           .lease_ms = lease_ms,
-                           .placements = lease_ms == 0 ? 0 : 1,
+                           .lease_ms = LEASE_MS_DEFAULT,
+                           .placements = 1,
                            .placement = {{.prefix = "all/", .majority = true}}};
     memcpy(s->rtt_ms, rtt_ms, sizeof rtt_ms);
     for (int i = 0; i < EMULATED_DATACENTERS; i++)

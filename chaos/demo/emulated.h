@@ -21,10 +21,10 @@ struct emulated {
 };
 
 /* Makes the cluster in `dir`, which must not exist, with one or three coordinators, and starts it.
- * lease_ms: as in the cluster file; with one, the last datacenter may get another participant, and
+ * The last datacenter may get another participant, and
  * "all/" is a majority prefix whose preferred primary is in the first datacenter.
  * False after saying why on stderr; emulated_close is needed all the same. */
-bool emulated_open(struct emulated *e, const char *dir, int coordinators, uint32_t lease_ms);
+bool emulated_open(struct emulated *e, const char *dir, int coordinators);
 /* Whether at least `expected` nodes answer a client in datacenter dc; *in_doubt: how many
  * transactions are in doubt at those. */
 bool emulated_look(struct emulated *e, int dc, int expected, uint32_t timeout_ms, int *in_doubt);

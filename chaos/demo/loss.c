@@ -14,7 +14,6 @@
 
 #define DATACENTERS  3
 #define RTT_MS       100
-#define LEASE_MS     1200
 #define RUNS         20
 #define MOVES        5
 #define READY_US     20000000u
@@ -49,7 +48,7 @@ static bool open_site(struct loss *l, const char *dir, uint32_t rtt_ms)
                            .retention_ms = RETENTION_MS_DEFAULT,
                            .in_doubt_ms = IN_DOUBT_TIMEOUT_MS,
                            .txid_skew_ms = TXID_SKEW_MS_DEFAULT,
-                           .lease_ms = LEASE_MS};
+                           .lease_ms = LEASE_MS_DEFAULT};
     for (int i = 0; i < DATACENTERS; i++) {
         snprintf(s->datacenter[i], sizeof s->datacenter[i], "dc%d", i + 1);
         for (int k = 0; k < DATACENTERS; k++)

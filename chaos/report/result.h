@@ -17,7 +17,7 @@ struct result {
     int faults;
     struct fault *fault; /* times to unblock filled in by result_measure() */
     struct samples *samples;
-    size_t probes;       /* 0 if the cluster has no leases or the run has no faults. */
+    size_t probes;       /* 0 if the run has no faults. */
     struct probe *probe; /* In the order of end_us. */
     uint64_t probes_end_us;
     struct block_history blocks; /* These two are empty without an application. */

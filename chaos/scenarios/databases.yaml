@@ -12,7 +12,6 @@ participants: 2 # the `replace` fault destroys the last one of a datacenter
 times:
   retention: 20s # short, so that `long-down` can outlast it
   txid-skew: 5s
-  lease: 1200ms
 
 loads:
   - {kind: sql, clients: 6, keys: 30, timeout: 8s, dies: true}

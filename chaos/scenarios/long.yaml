@@ -13,7 +13,6 @@ participants: 2
 times:
   retention: 40s
   txid-skew: 10s
-  lease: 1200ms
 
 loads:
   - {kind: bank, clients: 6, keys: 30, timeout: 10s, think: 100ms, dies: true}

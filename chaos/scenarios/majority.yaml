@@ -8,9 +8,6 @@ datacenters: [virginia, ireland, tokyo]
 rtt-file: regions.csv
 coordinators: 3
 
-times:
-  lease: 1200ms
-
 placement:
   - {prefix: all/, writes: majority}
   - {prefix: p/, writes: majority}

@@ -10,9 +10,6 @@ rtt-file: regions.csv
 coordinators: 3
 participants: 2
 
-times:
-  lease: 1200ms
-
 loads:
   - {kind: routes, clients: 4, timeout: 8s, think: 50ms}
   - {kind: counter, clients: 3, keys: 1, timeout: 8s, think: 100ms}

@@ -8,9 +8,6 @@ datacenters: [virginia, ireland, tokyo]
 rtt-file: regions.csv
 coordinators: 3
 
-times:
-  lease: 1200ms
-
 loads:
   - {kind: routes, clients: 3, timeout: 8s, think: 100ms}
   - {kind: register, clients: 3, keys: 12, timeout: 8s, think: 100ms}

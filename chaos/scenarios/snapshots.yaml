@@ -8,7 +8,7 @@ datacenters: [ams, fra, lhr]
 rtt: [0 8 10, 8 0 14, 10 14 0]
 coordinators: 3
 
-times: {lease: 1200ms, in-doubt-timeout: 2s}
+times: {in-doubt-timeout: 2s}
 
 placement:
   - {prefix: p/, writes: majority}

@@ -319,7 +319,7 @@ enum connect_cause admin_node_cause(const assent_node *nodes, size_t n, size_t i
  * the map alone, or with `only` for the status of that node. */
 struct nodes_question {
     enum msg_type type;
-    struct blob *body;
+    struct blob *body;      /* With the question for the map, it is `outdated` of msg_status. */
     node_id only;           /* 0: to all */
     bool any;               /* The map of one coordinator is enough, instead of a majority's. */
     bool links;             /* A STATUS asks for the links instead of the map and the figures. */

@@ -23,10 +23,10 @@ assent_txn *assent_txn_new(assent *db)
     return t;
 }
 
-/* A cluster file shows only the first map, and a cluster without leases has no other. */
+/* A cluster file shows only the first map. */
 static bool may_lack_map(const assent *db)
 {
-    return db->cluster->lease_ms > 0 && !db->knows_map && !db->knows_owners;
+    return !db->knows_map && !db->knows_owners;
 }
 
 static void learn_map(assent *db)
@@ -85,7 +85,7 @@ assent_status assent_txn_id(assent_txn *t, assent_txid *out)
  * date later, but a program may make only one. */
 static void learn_owners(assent *db)
 {
-    if (db->worker == NULL || db->knows_owners || db->cluster->lease_ms == 0)
+    if (db->worker == NULL || db->knows_owners)
         return;
     admin_learn_map(db, MIN(db->timeout_ms, OWNERS_MS));
     db->knows_owners = true;

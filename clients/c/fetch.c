@@ -124,14 +124,15 @@ static void run(void *arg)
 {
     struct fetch *f = arg;
     /* The nodes compare the coordinator set only with that of a client's own cluster file. */
-    struct transport_config config = {
-        .cluster = &f->nodes,
-        .keys = f->credentials.keys,
-        .self = {.role = ROLE_CLIENT,
-                 .epoch = f->nodes.epoch,
-                 .understands = UNDERSTANDS_ALL | FILE_CAME_WITH_MAP}};
+    struct transport_config config = {.cluster = &f->nodes,
+                                      .keys = f->credentials.keys,
+                                      .self = {.role = ROLE_CLIENT,
+                                               .epoch = f->nodes.epoch,
+                                               .protocol = PROTOCOL_NUMBER,
+                                               .file_came_with_map = true}};
     memcpy(config.self.name, f->credentials.client, sizeof config.self.name);
-    const struct transport_handlers handlers = {f, on_up, on_down, on_message, on_unreachable};
+    const struct transport_handlers handlers = {f,          on_up,          on_down,
+                                                on_message, on_unreachable, NULL};
     f->transport = transport_new(&f->loop, &config, &handlers);
     keypair_wipe(&config.keys);
     uv_timer_init(&f->loop, &f->timer);

@@ -14,6 +14,8 @@ static struct effect *emit(struct coordinator *c, struct txn *t, enum record_kin
                            struct ballot b)
 {
     static const struct participants none = {0};
+    INVARIANT(A1, ballot_equal(b, t->promised));
+    INVARIANT(A4, t->state != TXN_FINISHED && txid_route(&t->head.txid) == 0);
     struct blob *body =
         acceptor_record_encode(&t->head, t->promised, t->whole_abort, t->whole_ballot,
                                t->accepted == NULL ? &none : &t->participants, t->accepted);
@@ -64,9 +66,12 @@ static void cover_votes(struct coordinator *c, uint16_t n, const struct vote *vo
 struct effect *acceptor_accept0(struct coordinator *c, struct txn *t, const struct vote *votes)
 {
     cover_votes(c, t->participants.n, votes);
-    for (int i = 0; i < t->participants.n; i++)
-        if (votes[i].kind != VOTE_NONE)
-            t->accepted[i] = (struct accepted){.vote = votes[i]};
+    for (int i = 0; i < t->participants.n; i++) {
+        if (votes[i].kind == VOTE_NONE)
+            continue;
+        INVARIANT(A3, t->accepted[i].vote.kind == VOTE_NONE);
+        t->accepted[i] = (struct accepted){.vote = votes[i]};
+    }
     return emit(c, t, RECORD_ACCEPT, (struct ballot){0});
 }
 
@@ -82,6 +87,7 @@ static void reject(struct coordinator *c, struct txn *t, node_id to, struct ball
 
 static struct msg *accepted0_msg(const struct txn *t)
 {
+    INVARIANT(A1, t->promised.round == 0);
     struct msg *m = msg_new(MSG_ACCEPTED, &t->head);
     m->accepted.participants = t->participants;
     for (int i = 0; i < t->participants.n; i++)
@@ -274,6 +280,7 @@ void acceptor_propose(struct coordinator *c, struct txn *t, const struct msg *m,
         reject(c, t, from, p->ballot);
         return;
     }
+    INVARIANT(A1, ballot_compare(p->ballot, t->promised) >= 0);
     t->promised = p->ballot;
     names_take(c, t, blob_bytes(m->manifest));
     leader_higher_ballot(c, t, p->ballot);

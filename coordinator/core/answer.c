@@ -27,8 +27,6 @@
 
 #include <stdlib.h>
 
-#include "lib/protocol/causes/released.h"
-
 /* Whether it was aborted only because somebody asked: no acceptor had a vote, or its only
  * participant did not know it, and nobody has told this coordinator who takes part. */
 static bool never_seen(const struct txn *t)
@@ -45,7 +43,7 @@ static void answer(struct coordinator *c, const struct txn *t, struct addr to, a
     m->result.status = status;
     if (never_seen(t)) {
         m->result.cause.kind = ABORT_NEVER_SEEN;
-        m->result.detail = blob_new(bytes_of_text(RELEASED_NEVER_SEEN));
+        m->result.detail = blob_new(bytes_of_text("no node had ever seen it"));
     }
     if (status == ASSENT_OK)
         m->result.commit_ts = t->outcome.commit_ts;

@@ -14,10 +14,6 @@ void applied_pass_on(struct coordinator *c, const struct event *e)
     node_id to = asks ? map_owner(c->maps.map, body.awaited) : body.waiter;
     if (MUTANT(ORDER_ASKS_FORMER_OWNER) && asks)
         to = body.awaited;
-    if (asks && node_set_has(&c->maps.lack_order, to)) { /* A released version would not answer. */
-        body.step = APPLIED_DONE;
-        effect_send(c->effects, e->from, applied_msg(&body));
-    } else if (c->is_participant[to] && c->up[to] != 0) {
+    if (c->is_participant[to] && c->up[to] != 0)
         effect_send(c->effects, addr_node(to), msg_ref(e->msg));
-    }
 }

@@ -36,11 +36,28 @@ static const struct sm_state txn_states[] = {
     [TXN_DECIDED] = {"DECIDED", SM_TO(TXN_FINISHED)},
     [TXN_FINISHED] = {"FINISHED", 0},
 };
-static const struct sm_table txn_table = {"transaction", 11, txn_states};
+
+static void txn_invariant(const void *machine, int from)
+{
+    const struct txn *t = machine;
+    const bool is_one_phase = t->state == TXN_ONE_PHASE || t->state == TXN_ONE_ASKING;
+    const bool has_ballot = t->state == TXN_PROMISING || t->state == TXN_PROPOSING;
+    const bool leads = t->state == TXN_COLLECTING || t->state == TXN_ONE_PHASE;
+    INVARIANT(C1, t->state == TXN_FINISHED ||
+                      (t->state == TXN_DECIDED) == (t->outcome.kind != OUTCOME_NONE));
+    INVARIANT(C1, from != TXN_DECIDED || t->outcome.kind != OUTCOME_NONE);
+    INVARIANT(C2, !is_one_phase || txid_route(&t->head.txid) != 0);
+    INVARIANT(C2, (!has_ballot && t->state != TXN_COLLECTING) || txid_route(&t->head.txid) == 0);
+    INVARIANT(C4, !leads || (t->lead != NULL && !t->has_record && t->participants.n > 0));
+    INVARIANT(R1, !has_ballot || (t->recovery->ballot.round > 0 &&
+                                  t->recovery->ballot.round <= t->round_seen));
+}
+
+static const struct sm_table txn_table = {"transaction", 11, txn_states, txn_invariant};
 
 void txn_move(struct txn *t, enum txn_state to)
 {
-    sm_move(&txn_table, &t->state, to, &t->head.txid);
+    sm_move(&txn_table, t, &t->state, to, &t->head.txid);
 }
 
 static bool has_txid(const void *item, const void *txid)
@@ -545,12 +562,10 @@ static bool makes_known(const struct coordinator *c, const struct event *e)
 }
 
 /* Who asks for an outcome need not know under which map the transaction began, unless he has sent
- * the COMMIT himself, and so names its home. Without leases there is only one; and there
- * coordinators of version 1 of the wire format drop what has another number than that. */
-static bool knows_epoch(const struct coordinator *c, const struct msg *m)
+ * the COMMIT himself, and so names its home. */
+static bool knows_epoch(const struct msg *m)
 {
-    return m->type != MSG_OUTCOME || m->head.home.node != 0 ||
-           (c->config.lease_ms == 0 && TAILQ_EMPTY(&c->maps.kept));
+    return m->type != MSG_OUTCOME || m->head.home.node != 0;
 }
 
 static int participants_named(const struct msg *m)
@@ -580,7 +595,7 @@ struct txn *txn_asked(struct coordinator *c, const struct event *e, struct txn *
         return NULL;
     }
     t = txn_add(c, &e->msg->head);
-    if (!knows_epoch(c, e->msg))
+    if (!knows_epoch(e->msg))
         t->head.epoch = 0;
     return t;
 }
@@ -657,7 +672,7 @@ static void on_message(struct coordinator *c, const struct event *e, bool looked
         return;
     if (t->head.home.node == 0)
         t->head.home = m->head.home;
-    if (t->head.epoch == 0 && knows_epoch(c, m)) {
+    if (t->head.epoch == 0 && knows_epoch(m)) {
         t->head.epoch = m->head.epoch;
         t->head.set_hash = m->head.set_hash;
     }
@@ -714,7 +729,7 @@ static void on_peer_up(struct coordinator *c, const struct event_peer *peer)
     c->up[peer->node] = peer->incarnation;
     rollbacks_forget(c, peer->node);
     if (!MUTANT(MAP_BEHIND_PREPARE) || !c->member)
-        maps_peer_up(c, peer->node, peer->understands); /* ahead of all that goes by the map */
+        maps_peer_up(c, peer->node); /* ahead of all that goes by the map */
     if (c->incarnation[peer->node] == 0)
         founding_meets(c, peer->node);
     leader_meets(c, peer->node, peer->incarnation);
@@ -733,7 +748,7 @@ static void on_peer_up(struct coordinator *c, const struct event_peer *peer)
     if (coordinator)
         forget_peer_up(c, peer->node);
     if (MUTANT(MAP_BEHIND_PREPARE))
-        maps_peer_up(c, peer->node, peer->understands);
+        maps_peer_up(c, peer->node);
 }
 
 static void on_peer_down(struct coordinator *c, const struct event_peer *peer)

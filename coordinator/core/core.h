@@ -32,21 +32,14 @@ struct coordinator_files {
                             struct bytes restore);
     /* Whether this prefix of the file in force has several masters. NULL: none has. */
     bool (*merges)(void *arg, int placement);
-    /* Whether a map that plan() has made of `text` has a new master. NULL: none has. */
-    bool (*has_new_master)(const struct map *planned, struct bytes text);
-    /* Returns a setting in the file `text` that a node without this feature bit cannot read, or
-     * NULL. The function may be NULL. */
-    const char *(*new_setting)(struct bytes text, uint32_t feature);
     /* Whether the file in force has both nodes, in one datacenter. NULL: no two nodes share one. */
     bool (*are_neighbors)(void *arg, node_id a, node_id b);
-    /* Whether the active file has a target. If the function is NULL, the next two are too. */
+    /* Whether the active file has a target. If the function is NULL, the next one is too. */
     bool (*has_target)(void *arg, const struct map *now);
     /* Lends the next file to activate for that target, or returns NULL. *empty is the index of a
      * prefix to start empty instead, or -1. */
     struct blob *(*next_step)(void *arg, const struct map *now, const struct observed *observed,
                               int *empty);
-    /* See planning_adapt() in coordinator/planning.h. */
-    struct blob *(*adapt)(void *arg, const struct map *now, struct blob *ordered);
 };
 
 /* Answers a MAP_ORDER or FAILOVER for which the client lacks the right, and changes no state. The
@@ -74,11 +67,10 @@ struct coordinator_config {
     assent_status (*decode)(struct blob *encoded, struct ops *out, char *why, size_t why_size);
     void (*free_ops)(struct ops *ops);
     uint32_t places; /* A simulator can set the size of the node's queue. Otherwise it is 0. */
-    bool awaits_first_maps; /* See map/founding.h. Without it, COMMITs race with those maps. */
     uint32_t retention_ms;
     uint32_t txid_skew_ms;
     uint32_t clock_ahead_ms;
-    uint32_t lease_ms;        /* 0: the map never changes */
+    uint32_t lease_ms;
     uint32_t slow_replica_ms; /* as in struct cluster */
     /* It came to a cluster that worked, and takes part when it has the map that says so. */
     bool joins;

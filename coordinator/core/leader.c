@@ -27,7 +27,9 @@ static struct msg *prepare_msg(const struct coordinator *c, const struct txn *t,
     m->prepare.time_left_ms =
         lead->deadline_us > c->now_us ? (uint32_t)((lead->deadline_us - c->now_us) / 1000) : 0;
     m->prepare.placement_hash = lead->placement_hash;
+    INVARIANT(L1, lead->part[i].pin != 0 && lead->part[i].vote.kind == VOTE_NONE);
     m->prepare.pin = lead->part[i].pin;
+    m->prepare.refuse = lead->part[i].refuses;
     if (MUTANT(PIN_ANEW))
         m->prepare.pin = c->up[t->participants.id[i]];
     m->prepare.one_phase = txid_route(&t->head.txid) != 0;
@@ -253,9 +255,8 @@ static struct lead *lead_new(struct coordinator *c, const struct event *e,
         lead->part[i].ops = blob_ref(m->ops[i]);
         lead->part[i].asked_us = c->now_us;
         lead->part[i].pin = c->up[m->participants.id[i]];
-        /* No incarnation has this pin, so the participant refuses before it takes any lock. */
-        if (admission_is_doomed(applicant) && (applicant->branches >> i & 1) == 0)
-            lead->part[i].pin = UINT32_MAX;
+        lead->part[i].refuses =
+            admission_is_doomed(applicant) && (applicant->branches >> i & 1) == 0;
     }
     return lead;
 }
@@ -370,6 +371,15 @@ void leader_thaw(struct coordinator *c, struct txn *t)
     t->lead->ignored = 0;
 }
 
+static void check_commit(const struct coordinator *c, const struct txn *t, hlc_ts commit_ts)
+{
+    INVARIANT(L4, t->state == TXN_COLLECTING && t->promised.round == 0);
+    for (const struct lead_part *p = t->lead->part; p < t->lead->part + t->participants.n; p++) {
+        INVARIANT(L2, p->vote.kind == VOTE_PREPARED && __builtin_popcountll(p->acceptors) > c->f);
+        INVARIANT(I7, p->vote.prepare_ts <= commit_ts);
+    }
+}
+
 /* The only place where a quorum at ballot 0 is counted. */
 static void leader_try_decide(struct coordinator *c, struct txn *t)
 {
@@ -388,6 +398,7 @@ static void leader_try_decide(struct coordinator *c, struct txn *t)
     }
     if (MUTANT(COMMIT_TS_OF_LEADER))
         outcome.commit_ts = hlc_from_ms(c->wall_ms);
+    check_commit(c, t, outcome.commit_ts);
     txn_decided(c, t, outcome, true);
 }
 
@@ -454,7 +465,7 @@ void leader_vote(struct coordinator *c, struct txn *t, int i, const struct msg *
         /* The participant knows only the leader's map number, so it cannot tell who is right. */
         if (outcome.reason == ASSENT_WRONG_PLACEMENT && t->lead->lacks_map)
             outcome.reason = ASSENT_MAP_CHANGED;
-        if (outcome.reason == ASSENT_RESTARTED && admission_is_doomed(t->lead->applicant))
+        if (t->lead->part[i].refuses)
             outcome.reason = blame_queue(t->lead);
         if (v->vote.kind == VOTE_PREPARED)
             outcome = (struct outcome){.kind = OUTCOME_COMMITTED, .commit_ts = v->vote.prepare_ts};

@@ -91,8 +91,7 @@ static uint64_t bound_token(const struct coordinator *c)
 
 void names_ask_bound(struct coordinator *c, node_id node)
 {
-    if (c->names.bound_ms[node] != 0 || node_set_has(&c->names.others, node) ||
-        node_set_has(&c->maps.lack_standbys, node))
+    if (c->names.bound_ms[node] != 0 || node_set_has(&c->names.others, node))
         return;
     struct msg *m = msg_new(MSG_NAME_BOUND, NULL);
     m->ping.token = bound_token(c);
@@ -130,8 +129,7 @@ void names_begin(struct coordinator *c)
 /* A coordinator that gets no votes would otherwise widen its gap with every restart. */
 void names_peer_up(struct coordinator *c, const struct event_peer *peer)
 {
-    if (c->is_participant[peer->node] && !node_set_has(&c->names.others, peer->node) &&
-        (peer->understands & UNDERSTANDS_NAMES) != 0)
+    if (c->is_participant[peer->node] && !node_set_has(&c->names.others, peer->node))
         names_begin(c);
 }
 
@@ -458,8 +456,6 @@ static enum name_fate fate_without_entry(struct coordinator *c, const struct eve
     if ((!own && !names_is_replaced(c, name->node)) || (adoptable && e->from.node == 0) ||
         ((own || adoptable) && c->maps.accepted != NULL))
         return NAME_OPEN;
-    if (c->config.lease_ms == 0)
-        return NAME_UNKNOWN;
     const uint64_t ms = txid_ms(&name->id);
     if (!own && (!is_fenced(c, name->node, ms) || map_leaves_open(c->maps.map, name->node))) {
         if (e->from.node != 0)

@@ -83,8 +83,7 @@ void operator_rescue(struct coordinator *c, const struct event *e)
         inquest_say(c->effects, e, ASSENT_PENDING, "a map is on its way to its disk: try again");
         return;
     }
-    struct map *m =
-        inquest_rescue(e, c->maps.map, c->config.lease_ms > 0, hears_majority(c), c->effects);
+    struct map *m = inquest_rescue(e, c->maps.map, hears_majority(c), c->effects);
     if (m == NULL)
         return;
     maps_learn(c, m, true);

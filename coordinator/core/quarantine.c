@@ -32,32 +32,18 @@ void quarantine_review(struct coordinator *c)
         readmit(c);
 }
 
-/* A cluster without leases has no maps. The coordinator treats all earlier transactions as
- * forgotten, so it never takes a missing record for an abort. */
-static void forget_the_past(struct coordinator *c)
-{
-    const hlc_ts to = hlc_from_ms(c->wall_ms);
-    if (to > c->past.watermark_emitted) {
-        c->past.watermark = c->past.watermark_emitted = to;
-        effect_persist(c->effects, RECORD_WATERMARK, NULL, to, NULL);
-    }
-    readmit(c);
-}
-
-/* With leases, the operator's request names a rescue map that was made after the rollback. */
+/* The operator's request names a rescue map that was made after the rollback. */
 static void accept_loss(struct coordinator *c, const struct event *e)
 {
     struct reader r = reader_of(blob_bytes(e->msg->doubt_ask.body));
     const uint32_t map = reader_u32(&r);
-    if (c->config.lease_ms > 0 && (r.bad || map == 0)) {
+    if (r.bad || map == 0) {
         inquest_say(c->effects, e, ASSENT_MALFORMED, "the request names no map");
         return;
     }
     c->rollbacks.own.accepted = true;
     c->rollbacks.own.map = map;
     note(c);
-    if (c->config.lease_ms == 0)
-        forget_the_past(c);
     quarantine_review(c);
     inquest_say_when_durable(c->effects, e);
 }

@@ -193,6 +193,7 @@ void recovery_soon(struct coordinator *c, struct txn *t)
 static void propose(struct coordinator *c, struct txn *t)
 {
     struct recovery *r = t->recovery;
+    INVARIANT(R2, __builtin_popcountll(r->promised) >= quorum_of(c, t));
     struct msg *m = msg_new(MSG_PROPOSE, &t->head);
     if (MUTANT(ROLLS_BACK_VOTED))
         r->any_vote = false;
@@ -238,6 +239,7 @@ void recovery_give_up(struct coordinator *c, struct txn *t)
  * one that is in doubt may abort. */
 static void presume(struct coordinator *c, struct txn *t)
 {
+    INVARIANT(R4, __builtin_popcountll(t->recovery->forgotten) > c->f);
     t->others_forgot = true;
     for (int i = 0; i < t->participants.n; i++)
         send_abort_if_in_doubt(c, t, t->participants.id[i]);
@@ -382,6 +384,7 @@ void recovery_accepted(struct coordinator *c, struct txn *t, struct ballot b, in
         needed--;
     if (__builtin_popcountll(r->accepted) < needed)
         return;
+    INVARIANT(R3, __builtin_popcountll(r->accepted) > c->f);
     struct outcome outcome = {.kind = OUTCOME_COMMITTED};
     if (!r->any_vote)
         outcome = (struct outcome){OUTCOME_ABORTED, 0, ASSENT_RECOVERED};

@@ -20,6 +20,7 @@
 
 void send_decide(struct coordinator *c, struct txn *t, node_id to)
 {
+    INVARIANT(S1, t->outcome.kind != OUTCOME_NONE);
     struct msg *m = msg_new(MSG_DECIDE, &t->head);
     m->decide.outcome = t->outcome;
     m->decide.participants = t->participants;
@@ -113,7 +114,7 @@ void txn_decided(struct coordinator *c, struct txn *t, struct outcome outcome, b
 bool settle_gone(struct coordinator *c, struct txn *t)
 {
     /* A participant that is unknown here may have been added by a map that has not arrived. */
-    bool newer = c->config.lease_ms > 0 && t->head.epoch > c->maps.map->number;
+    bool newer = t->head.epoch > c->maps.map->number;
     if (MUTANT(NEW_PARTICIPANT_IS_GONE))
         newer = false;
     const uint64_t awaited = unconfirmed_awaited(c, t);
@@ -152,6 +153,7 @@ void settle_decided(struct coordinator *c, struct txn *t, node_id participant)
     if (MUTANT(FORGETS_UNSETTLED))
         all = true;
     if (all) { /* the decider or not: each has said so here */
+        INVARIANT(S2, __builtin_popcountll(t->settled) == t->participants.n);
         forget_later(c, t);
         settle_finish(c, t);
     }

@@ -67,6 +67,7 @@ struct lead_part {
     uint64_t asked_us; /* When its PREPARE was first sent. */
     struct blob *ops;
     uint32_t pin;
+    bool refuses;       /* A queue has refused the transaction, and this part is to abort it. */
     struct vote vote;   /* as it came from the participant itself */
     uint64_t acceptors; /* who accepted this vote at ballot 0, a bit per coordinator */
     struct blob *results;

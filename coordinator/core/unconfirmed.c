@@ -12,8 +12,8 @@ static uint64_t unaudited(const struct coordinator *c, const struct txn *t,
                           const struct manifest_entry *entry)
 {
     const int i = participants_index(&t->participants, entry->node);
-    if (i < 0 || t->state == TXN_FINISHED || c->config.lease_ms == 0 ||
-        t->head.epoch > c->maps.map->number || !names_is_replaced(c, entry->node))
+    if (i < 0 || t->state == TXN_FINISHED || t->head.epoch > c->maps.map->number ||
+        !names_is_replaced(c, entry->node))
         return 0;
     return UINT64_C(1) << i & ~t->settled & ~t->audited;
 }
@@ -66,12 +66,10 @@ static struct txn *write_list(struct coordinator *c, struct writer *list)
     return t;
 }
 
-/* A released version audits nothing. */
 static bool owes_audit(const struct coordinator *c, node_id node)
 {
     return c->is_participant[node] && !node_set_has(&c->names.others, node) &&
-           !names_is_replaced(c, node) && !node_set_has(&c->maps.lack_order, node) &&
-           !node_set_has(&c->names.auditors, node);
+           !names_is_replaced(c, node) && !node_set_has(&c->names.auditors, node);
 }
 
 static void mark_audited(struct coordinator *c, const struct txn *end)

@@ -141,7 +141,7 @@
 #define FAILOVER_BACK_PART     2u /* of the retention: so far a follower goes back to take over */
 #define LEASE_MS_MIN           600u
 #define LEASE_MS_MAX           60000u
-#define LEASE_MS_NEW           1200u   /* what `assent init` writes */
+#define LEASE_MS_DEFAULT       1200u
 #define LEASE_ASK_US           300000u /* so often a lease is renewed */
 /* The delay from which a replica counts as late: `times.slow-replica`. */
 #define SLOW_REPLICA_MS_DEFAULT 300u

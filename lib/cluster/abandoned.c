@@ -2,7 +2,7 @@
 
 #include "lib/cluster/write.h"
 #include "lib/protocol/failover.h"
-#include "lib/protocol/causes/released.h"
+#include "lib/protocol/causes/stored_text.h"
 #include "lib/system/utc.h"
 
 void abandoned_describe(const struct cluster *c, int placement, const struct map_replica *r,
@@ -23,7 +23,7 @@ bool abandoned_find(const struct blob *history, struct bytes *description)
     bool found = false;
     while (map_history_next(&r, &change)) {
         struct bytes subject;
-        const enum history_line kind = released_history_line(change.text, &subject);
+        const enum history_line kind = stored_history_line(change.text, &subject);
         if (kind == HISTORY_REVIEWED) {
             found = false;
         } else if (kind == HISTORY_ABANDONED) {
@@ -40,19 +40,19 @@ void abandoned_mark_reviewed(const struct map *map, struct writer *out)
     uint32_t named;
     for (struct bytes rest = blob_bytes(map->text); rest.len > 0;) {
         const struct bytes line = bytes_take_line(&rest);
-        if (released_review(line, &named))
+        if (stored_review(line, &named))
             continue;
         writer_raw(out, line.data, line.len);
         writer_u8(out, '\n');
     }
-    writer_format(out, RELEASED_REVIEW "%u.\n", map->described);
+    writer_format(out, STORED_REVIEW "%u.\n", map->described);
 }
 
 static bool is_review(const struct map *before, const struct map *after)
 {
     uint32_t named;
     for (struct bytes rest = blob_bytes(after->text); rest.len > 0;)
-        if (released_review(bytes_take_line(&rest), &named) && named == before->described)
+        if (stored_review(bytes_take_line(&rest), &named) && named == before->described)
             return true;
     return false;
 }
@@ -70,7 +70,7 @@ static void put_abandoned(const struct cluster *now, const struct cluster *next,
                 to != NULL && map_replica(after, (int)(to - next->placement), r->node) != NULL;
             if (!replica_owes_writes(r) || stays || count++ > 0)
                 continue;
-            writer_format(line, RELEASED_ABANDONED);
+            writer_format(line, STORED_ABANDONED);
             abandoned_describe(now, p, r, line);
         }
     }
@@ -101,7 +101,7 @@ struct blob *abandoned_history_add(const struct cluster *now, const struct clust
     struct writer line = {0};
     struct bytes open, kept;
     if (next != NULL && is_review(before, after))
-        writer_format(&line, RELEASED_REVIEWED);
+        writer_format(&line, STORED_REVIEWED);
     else if (next != NULL)
         put_abandoned(now, next, before, after, &line);
     struct blob *history = add_with_line(before->history, change, &line);
@@ -109,7 +109,7 @@ struct blob *abandoned_history_add(const struct cluster *now, const struct clust
     if (line.len == 0 && abandoned_find(before->history, &open) &&
         !abandoned_find(history, &kept)) {
         blob_unref(history);
-        writer_format(&line, RELEASED_ABANDONED "%.*s", (int)open.len, (const char *)open.data);
+        writer_format(&line, STORED_ABANDONED "%.*s", (int)open.len, (const char *)open.data);
         history = add_with_line(before->history, change, &line);
     }
     writer_free(&line);

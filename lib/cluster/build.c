@@ -387,9 +387,6 @@ static bool build_slow_replica(struct build *b, const char *text)
     uint32_t *ms = &b->c->slow_replica_ms;
     if (text == NULL)
         return true;
-    if (b->c->lease_ms == 0)
-        return refuse(b, "slow-replica has no effect without leases: add 'lease: 1200ms', or "
-                         "remove slow-replica");
     if (strcmp(text, "off") == 0)
         *ms = SLOW_REPLICA_OFF;
     else if (!duration_parse(text, ms) || *ms < SLOW_REPLICA_MS_MIN || *ms > SLOW_REPLICA_MS_MAX)
@@ -407,13 +404,14 @@ static bool build_times(struct build *b)
     c->retention_ms = RETENTION_MS_DEFAULT;
     c->clock_ahead_ms = CLOCK_AHEAD_MS_DEFAULT;
     c->txid_skew_ms = TXID_SKEW_MS_DEFAULT;
+    c->lease_ms = LEASE_MS_DEFAULT;
     if (!build_time(b, "in-doubt-timeout", times->in_doubt_timeout, &c->in_doubt_timeout_ms) ||
         !build_time(b, "retention", times->retention, &c->retention_ms) ||
         !build_time(b, "clock-ahead", times->clock_ahead, &c->clock_ahead_ms) ||
         !build_time(b, "txid-skew", times->txid_skew, &c->txid_skew_ms) ||
         !build_time(b, "lease", times->lease, &c->lease_ms))
         return false;
-    if (c->lease_ms != 0 && (c->lease_ms < LEASE_MS_MIN || c->lease_ms > LEASE_MS_MAX))
+    if (c->lease_ms < LEASE_MS_MIN || c->lease_ms > LEASE_MS_MAX)
         return refuse(b, "lease (%ums) is not from %ums to %ums", c->lease_ms, LEASE_MS_MIN,
                       LEASE_MS_MAX);
     if (c->retention_ms / 4 < c->txid_skew_ms)
@@ -475,7 +473,6 @@ static bool build_service(struct build *b, const struct cluster_document_node *f
 
 static bool build_combine(struct build *b, const char *text, struct cluster_database *database)
 {
-    database->has_combine = text != NULL;
     for (; database->combine <= COMBINE_NEVER; database->combine++)
         if (text == NULL || strcmp(text, combine_name(database->combine)) == 0)
             return true;
@@ -526,7 +523,6 @@ static bool build_drained(struct build *b, const struct cluster_document_node *f
         return true;
     if (!cluster_has_database(node) || from->standby_of != NULL)
         return refuse(b, "drained applies only to the first participant of a database");
-    node->database.has_drained = true;
     node->database.drained = strcmp(from->drained, "true") == 0;
     return node->database.drained || strcmp(from->drained, "false") == 0 ||
            refuse(b, "drained must be true or false");
@@ -592,8 +588,6 @@ static bool build_standby(struct build *b, const struct cluster_document_node *f
         return refuse(b,
                       "a standby takes journal, combine and branch-timeout from %s: set them there",
                       first->name);
-    if (b->c->lease_ms == 0)
-        return refuse(b, "a standby needs leases: write 'lease: 1200ms' under 'times'");
     if (cluster_standbys(b->c, first) == SQL_STANDBYS_MAX)
         return refuse(b, "a database can have at most %d standbys", SQL_STANDBYS_MAX);
     memcpy(node->database.standby_of, first->name, sizeof first->name);
@@ -743,8 +737,6 @@ static bool build_merge(struct build *b, const struct cluster_document_placement
     if (from->min_replicas != NULL)
         return refuse(b, "min-replicas means nothing beside merge, because no replica is ever "
                          "dropped: remove it");
-    if (b->c->lease_ms == 0)
-        return refuse(b, "merge needs leases in the cluster: write 'lease: 1200ms' under 'times'");
     if (p->followers > 0)
         return refuse(b, "a multi-master prefix cannot have followers, because its masters share "
                          "no single history: make the followers participants, or remove merge");
@@ -786,9 +778,6 @@ static bool build_replicas(struct build *b, const struct cluster_strings *names,
 static bool build_followers(struct build *b, const struct cluster_strings *names,
                             struct placement *p)
 {
-    if (names->n > 0 && b->c->lease_ms == 0)
-        return refuse(b, "it has followers, and they need leases: write 'lease: 1200ms' under "
-                         "'times', or take them out");
     if (names->n + (unsigned)p->replicas > REPLICAS_MAX)
         return refuse(b, "it has %u participants and followers, and %d is the most",
                       names->n + (unsigned)p->replicas, REPLICAS_MAX);
@@ -798,7 +787,6 @@ static bool build_followers(struct build *b, const struct cluster_strings *names
 static bool build_writes(struct build *b, const struct cluster_document_placement *from,
                          struct placement *p)
 {
-    p->has_writes = from->writes != NULL;
     if (from->writes == NULL)
         return true;
     p->majority = strcmp(from->writes, "majority") == 0;
@@ -812,8 +800,6 @@ static bool build_writes(struct build *b, const struct cluster_document_placemen
     if (from->min_replicas != NULL)
         return refuse(b, "min-replicas cannot be combined with 'writes: majority', which always "
                          "needs a majority of the participants: remove min-replicas");
-    if (b->c->lease_ms == 0)
-        return refuse(b, "'writes: majority' needs leases: write 'lease: 1200ms' under 'times'");
     if (p->replicas < MAJORITY_MIN)
         return refuse(b,
                       "'writes: majority' needs at least %d participants, but the prefix has %d: "

@@ -6,7 +6,7 @@
 
 #include "lib/cluster/plan.h"
 #include "lib/cluster/write.h"
-#include "lib/protocol/causes/released.h"
+#include "lib/protocol/causes/stored_text.h"
 #include "lib/protocol/sql/candidate.h"
 
 #define PREFIXES_NAMED 3
@@ -124,7 +124,7 @@ static void say_owners(struct lines *l, const struct cluster *now, const struct 
         const struct cluster_node *is = cluster_node(now, each->node);
         if (each->term == 0 || is == NULL || !map_is_standby(before, each->node))
             continue;
-        snprintf(text, sizeof text, "%s " RELEASED_TAKEOVER " %s", is->name,
+        snprintf(text, sizeof text, "%s " STORED_TAKEOVER " %s", is->name,
                  cluster_database_name(is));
         line(l, text);
     }

@@ -27,7 +27,7 @@ void cluster_set_defaults(struct cluster *c)
     c->retention_ms = RETENTION_MS_DEFAULT;
     c->clock_ahead_ms = CLOCK_AHEAD_MS_DEFAULT;
     c->txid_skew_ms = TXID_SKEW_MS_DEFAULT;
-    c->lease_ms = LEASE_MS_NEW;
+    c->lease_ms = LEASE_MS_DEFAULT;
 }
 
 const char *cluster_error_without_line(const char *why)
@@ -269,7 +269,7 @@ struct map *cluster_map(const struct cluster *c)
 {
     struct map *m = map_new(c->placements);
     /* an epoch that is raised must not hide the maps that were decided since */
-    m->number = c->lease_ms > 0 ? 1 : c->epoch;
+    m->number = 1;
     for (int i = 0; i < c->placements; i++) {
         const struct placement *p = &c->placement[i];
         m->placement[i].replicas = p->replicas;

@@ -38,7 +38,6 @@ struct cluster_database {
     uint32_t call_timeout_ms; /* of SQL_SERVICE */
     enum combine combine;
     bool drained;
-    bool has_combine, has_drained; /* The file has that key. */
     /* It is empty, or names the participant from which this one has its journal, its branch
      * timeout, `combine` and `drained`. */
     char standby_of[NAME_BYTES_MAX + 1];
@@ -116,10 +115,9 @@ struct placement {
     node_id replica[REPLICAS_MAX];  /* ascending */
     int followers;                  /* copy behind the commit; with the replicas REPLICAS_MAX */
     node_id follower[REPLICAS_MAX]; /* ascending */
-    int least;       /* min-replicas: a lost one is dropped only while so many full ones stay */
-    bool merge;      /* last-write: each replica is a master, and they exchange what they commit */
-    bool has_writes; /* The file has the key `writes`, which released versions do not know. */
-    bool majority;   /* `writes: majority` */
+    int least;     /* min-replicas: a lost one is dropped only while so many full ones stay */
+    bool merge;    /* last-write: each replica is a master, and they exchange what they commit */
+    bool majority; /* `writes: majority` */
     node_id ranked[REPLICAS_MAX]; /* with `majority`: the replicas in the order of the file */
     int parent; /* index of the longest other prefix that this one begins with, or -1 */
 };
@@ -144,7 +142,7 @@ struct cluster {
     uint32_t retention_ms;
     uint32_t clock_ahead_ms;
     uint32_t txid_skew_ms;
-    uint32_t lease_ms;         /* 0: replicas are never dropped */
+    uint32_t lease_ms;
     uint32_t slow_replica_ms;  /* 0: not given, so the default applies; or SLOW_REPLICA_OFF */
     struct document *document; /* the parsed file that the prefixes above point into */
 };

@@ -4,11 +4,11 @@
 #include <sys/param.h>
 
 #include "lib/cluster/write.h"
-#include "lib/protocol/causes/released.h"
+#include "lib/protocol/causes/stored_text.h"
 #include "lib/system/utc.h"
 #include "lib/wire/armor.h"
 
-_Static_assert(RELEASED_PREFIX_BYTES_MAX <= LOSS_PREFIX_BYTES_MAX, "a released prefix must fit");
+_Static_assert(STORED_PREFIX_BYTES_MAX <= LOSS_PREFIX_BYTES_MAX, "a released prefix must fit");
 
 /* The change's text keeps room to say how many other lines were left out. */
 #define LINES_BYTES_MAX (MAP_CHANGE_TEXT_MAX - 32)
@@ -16,7 +16,7 @@ _Static_assert(RELEASED_PREFIX_BYTES_MAX <= LOSS_PREFIX_BYTES_MAX, "a released p
 static void write_sentence(struct writer *out, struct bytes prefix, uint64_t from_ms, bool exact)
 {
     char time[UTC_TEXT];
-    writer_format(out, "%s%s" RELEASED_LOSS_TO, exact ? RELEASED_LOSS_EXACT : RELEASED_LOSS_INEXACT,
+    writer_format(out, "%s%s" STORED_LOSS_TO, exact ? STORED_LOSS_EXACT : STORED_LOSS_INEXACT,
                   utc_text(from_ms, time));
     for (size_t i = 0; i < prefix.len; i++) {
         const uint8_t byte = prefix.data[i];
@@ -118,11 +118,11 @@ static void read_record(struct bytes text, struct loss loss, struct losses_recor
     writer_free(&record);
 }
 
-static void read_released(struct bytes text, struct loss loss, struct losses_recorded *all)
+static void read_sentences(struct bytes text, struct loss loss, struct losses_recorded *all)
 {
-    struct released_loss said;
+    struct stored_loss said;
     while (text.len > 0) {
-        if (!released_loss(bytes_take_line(&text), &said))
+        if (!stored_loss(bytes_take_line(&text), &said))
             continue;
         loss.exact = said.exact;
         loss.from_ms = said.from_ms;
@@ -146,7 +146,7 @@ struct losses_recorded loss_read_all(struct bytes history)
                                                                              : LOSS_RESCUE};
         read_record(change.text, unbounded, &all);
         if (all.n == before)
-            read_released(change.text, unbounded, &all);
+            read_sentences(change.text, unbounded, &all);
         if (all.n == before) /* It is a rescue, or the failover of a released coordinator. */
             add(&all, &unbounded);
     }

@@ -46,12 +46,6 @@ static bool identity_stays(struct plan *p)
                       "epoch is %u in this file and %u in the cluster: write %u, because an online "
                       "change never changes the epoch",
                       next->epoch, now->epoch, now->epoch);
-    if (now->lease_ms != 0 && next->lease_ms == 0)
-        return refuse(p, "lease cannot be taken out any more: put 'lease: %s' back under 'times'",
-                      cluster_word_time(now->lease_ms).text);
-    if (now->lease_ms == 0 && next->lease_ms != 0)
-        return refuse(p, "lease cannot be added online: restart the nodes with this file, one "
-                         "after the other, starting with the coordinators");
     return true;
 }
 
@@ -543,12 +537,8 @@ struct map *cluster_plan_rescue(const struct cluster *now, const struct map *map
     struct plan p = {now, next, map, m, why, why_size, true};
     m->number = m->described = (map_era(map->number) + 1) * MAP_ERA;
     m->made_ms = made_ms;
-    bool good =
-        now->lease_ms != 0 || refuse(&p, "the cluster has no 'lease': write 'lease: 1200ms' under "
-                                         "'times' in both files, and restart all nodes");
-    if (!good || !identity_stays(&p) || !only_coordinators_change(&p) ||
-        !nodes_are_themselves(&p) || !coordinators_change(&p) ||
-        !majority_is_replaced(&p, restored) || !somebody_is_admin(&p)) {
+    if (!identity_stays(&p) || !only_coordinators_change(&p) || !nodes_are_themselves(&p) ||
+        !coordinators_change(&p) || !majority_is_replaced(&p, restored) || !somebody_is_admin(&p)) {
         map_free(m);
         return NULL;
     }

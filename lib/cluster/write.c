@@ -108,12 +108,10 @@ static void print_header(struct writer *out, const struct cluster *c)
     print_time(out, "retention", c->retention_ms);
     print_time(out, "clock-ahead", c->clock_ahead_ms);
     print_time(out, "txid-skew", c->txid_skew_ms);
-    if (c->lease_ms != 0) {
-        print(out, "  # An unresponsive replica is dropped so that writes continue, and taken back "
-                   "when it\n"
-                   "  # returns. Without this line, writes wait for the replica.\n");
-        print_time(out, "lease", c->lease_ms);
-    }
+    print(out, "  # An unresponsive replica is dropped so that writes continue, and taken back "
+               "when it\n"
+               "  # returns.\n");
+    print_time(out, "lease", c->lease_ms);
     if (c->slow_replica_ms == SLOW_REPLICA_OFF)
         print(out, "  slow-replica: off\n");
     else if (c->slow_replica_ms != 0)

@@ -350,15 +350,9 @@ static void on_mark(struct continuity *c, node_id from, struct bytes body)
         pass_on(c, &(struct event){.kind = EVENT_PEER_CLOCK, .peer = {from, .silent = true}});
 }
 
-/* A released version remembers no marks, and must not keep this node from starting. */
 static void on_up(struct continuity *c, const struct event_peer *peer)
 {
     node_set_drop(&c->listening, peer->node);
-    if ((peer->understands & UNDERSTANDS_MARKS) == 0) {
-        node_set_add(&c->answered, peer->node);
-        c->vouched = true;
-        return;
-    }
     node_set_add(&c->awaited, peer->node);
     tell(c, peer->node, &c->marks->peer[peer->node]);
 }

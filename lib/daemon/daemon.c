@@ -36,9 +36,9 @@
 #include "lib/daemon/figures.h"
 #include "lib/daemon/listen_file.h"
 #include "lib/daemon/membership.h"
+#include "lib/daemon/outdated.h"
 #include "lib/daemon/reload.h"
 #include "lib/daemon/signals.h"
-#include "lib/daemon/understands.h"
 #include "lib/cluster/keys.h"
 #include "lib/protocol/clocks.h"
 #include "lib/storage/storage.h"
@@ -81,6 +81,7 @@ struct daemon {
     uv_timer_t deadline, beat, stopping, crash, follow;
     struct signals signals;
     struct figures figures;
+    struct outdated outdated;
     struct refusals gateways; /* It counts their reports. */
     struct disk_probe disk;
     struct reload reload;
@@ -188,11 +189,7 @@ static void send_message(void *arg, struct addr to, struct msg *m)
         count_result(d, m);
     if (m->type == MSG_VOTE)
         figures_vote(&d->figures, m, to.node, clock_boot_us());
-    struct msg *older = NULL;
-    if (m->type == MSG_MAP_CHOSEN && to.node == 0)
-        older = d->role->map_for_client(d->role->arg, m, transport_understood(d->transport, to));
-    assent_status status = send_or_relay(d, to, older != NULL ? older : m);
-    msg_unref(older);
+    assent_status status = send_or_relay(d, to, m);
     if (status == ASSENT_OVERLOADED || status == ASSENT_TOO_LARGE)
         LOG(LOGGER_WARN, "daemon.not_sent", assent_status_text(status),
             LOG_TEXT("type", msg_name(m->type)), LOG_NUMBER("peer_id", to.node));
@@ -279,14 +276,9 @@ static void restart(void *arg, const struct rollback *found)
 static void on_up(void *arg, const struct peer *peer)
 {
     struct event e = {.kind = EVENT_PEER_UP,
-                      .peer = {.node = peer->node,
-                               .incarnation = peer->incarnation,
-                               .understands = peer->understands}};
-    if (peer->node == 0)
-        return;
-    /* A peer sends marks only to a node that announces that it understands them. */
-    e.peer.understands &= understands() | ~(uint32_t)UNDERSTANDS_MARKS;
-    driver_step(&((struct daemon *)arg)->driver, &e);
+                      .peer = {.node = peer->node, .incarnation = peer->incarnation}};
+    if (peer->node != 0)
+        driver_step(&((struct daemon *)arg)->driver, &e);
 }
 
 static void on_down(void *arg, const struct peer *peer, const char *why)
@@ -392,18 +384,22 @@ static void answer_status(struct daemon *d, const struct event *e)
         (unsigned long long)net.refused, usage.ru_maxrss, storage_disk_full(d->storage));
     writer_raw(&text, line, (size_t)n);
     writer_format(&text, "database_bytes %llu\n", (unsigned long long)d->disk.database_bytes);
-    writer_format(&text, "features %u\n", understands());
+    writer_format(&text, "protocol %u\nfeatures %u\n", PROTOCOL_NUMBER, PROTOCOL_6_FLAGS);
     say_clock(d, &text);
     driver_status(&d->driver, clock_boot_us(), &text);
-    const struct overload reported = overload_reported(ask->status.request);
-    if (reported.at != BOTTLENECK_NONE)
-        refusals_count(&d->gateways, reported, e->client, clock_boot_us());
+    const struct status_options *options = &ask->status.options;
+    if (options->refusal.at != BOTTLENECK_NONE)
+        refusals_count(&d->gateways, options->refusal, e->client, clock_boot_us());
     refusals_status(&d->gateways, "gateway_bottleneck", clock_boot_us(), &text);
-    if ((ask->status.request & LINKS_WANTED) != 0 && d->role->role == ROLE_COORDINATOR)
+    if (ask->status.outdated != NULL)
+        outdated_note_package(&d->outdated, blob_bytes(ask->status.outdated), e->client,
+                              clock_boot_us());
+    outdated_status(&d->outdated, clock_boot_us(), &text);
+    if (options->links && d->role->role == ROLE_COORDINATOR)
         say_links(d, &text);
-    if ((ask->status.request & INSPECTION_WANTED) != 0 && d->role->inspect != NULL)
+    if (options->inspection && d->role->inspect != NULL)
         d->role->inspect(d->role->arg);
-    if ((ask->status.request & FIGURES_WANTED) != 0)
+    if (options->figures)
         say_figures(d, &net, &text);
     m->status_result.request = ask->status.request;
     m->status_result.text = blob_new(writer_view(&text));
@@ -444,8 +440,6 @@ static void on_message(void *arg, const struct peer *peer, struct msg *m)
                       .from = {peer->node, peer->conn},
                       .client = peer->node == 0 ? &peer->name : NULL,
                       .msg = m};
-    if (m->type == MSG_MAP_ORDER)
-        e.client_lacks = UNDERSTANDS_ALL & ~transport_understood(d->transport, e.from);
     if (!driver_step(&d->driver, &e))
         return;
     if (m->type == MSG_FEED || m->type == MSG_FEED_OLD)
@@ -466,6 +460,11 @@ static void on_unreachable(void *arg, node_id node, enum connect_cause cause, co
     if (connect_was_refused(cause))
         membership_refused(&((struct daemon *)arg)->membership, node, cause);
     (void)why;
+}
+
+static void on_outdated(void *arg, const struct client_name *client)
+{
+    outdated_note_client(&((struct daemon *)arg)->outdated, client, clock_boot_us());
 }
 
 static void dial_peers(struct daemon *d);
@@ -533,7 +532,7 @@ static void on_beat(uv_timer_t *timer)
     bool stood_still = now_ms - d->beat_ms > 2 * BEAT_MS;
     d->beat_ms = now_ms;
     d->membership.admitted |= d->start.incarnation > 1;
-    if (!d->closing && second && d->cluster->lease_ms > 0)
+    if (!d->closing && second)
         membership_check(&d->membership, d->transport, d->cluster, d->self->id);
     keep_active_file(d);
     if (!d->closing && second)
@@ -788,7 +787,8 @@ static int open_network(struct daemon *d, const struct noise_keypair *keys)
                                       .find_neighbor = listen_file_of_neighbor,
                                       .data_dir = d->args.data_dir,
                                       .wall_ms = test_clock_wall_ms};
-    struct transport_handlers handlers = {d, on_up, on_down, on_message, on_unreachable};
+    struct transport_handlers handlers = {d,          on_up,          on_down,
+                                          on_message, on_unreachable, on_outdated};
     char why[WHY_BYTES];
     const char *host = d->args.listen_host[0] != '\0' ? d->args.listen_host : NULL;
     uint16_t bound = 0;
@@ -798,7 +798,8 @@ static int open_network(struct daemon *d, const struct noise_keypair *keys)
                                  .incarnation = d->start.incarnation,
                                  .epoch = d->cluster->epoch,
                                  .set_hash = d->cluster->set_hash,
-                                 .understands = understands() | (mapped ? FILE_CAME_WITH_MAP : 0)};
+                                 .protocol = PROTOCOL_NUMBER,
+                                 .file_came_with_map = mapped};
     memcpy(config.self.name, d->self->name, sizeof config.self.name);
     d->transport = transport_new(&d->loop, &config, &handlers);
     if (transport_listen(d->transport, host, d->args.listen_port, &bound, why, sizeof why) != 0)
@@ -878,8 +879,6 @@ int daemon_main(const struct node_role *role, int argc, char **argv)
     const char *mistake = crashpoint_open();
     if (mistake == NULL)
         mistake = test_clock_open();
-    if (mistake == NULL)
-        mistake = understands_open();
     if (mistake != NULL)
         return fail(&d, EX_USAGE, "environment", mistake);
     int rc = identity_load(&d.identity, role, &d.args, &keys);

@@ -133,7 +133,7 @@ static bool authorize(struct driver *d, const struct event *e)
 static bool is_for_host(const struct driver *d, const struct msg *m)
 {
     if (m->type == MSG_STATUS)
-        return d->role->role != ROLE_COORDINATOR || (m->status.request & LINKS_WANTED) != 0;
+        return d->role->role != ROLE_COORDINATOR || m->status.options.links;
     return m->type == MSG_RELAY;
 }
 

@@ -37,11 +37,6 @@ struct node_verdict {
     uint32_t op;                 /* The refused operation, counting from 1, or 0. */
 };
 
-/* Why a node that has gone by leases does not start with a cluster file that has none. */
-#define NODE_WITHOUT_LEASE                                                                         \
-    "this node has used leases, but its cluster file no longer sets 'lease': put it back under "   \
-    "'times'. Without it, reads could return overwritten data"
-
 /* A server outside of the node, to which the role has connections of its own. */
 struct node_database {
     enum sql_dialect dialect;
@@ -85,9 +80,6 @@ struct node_role {
     /* A coordinator answers a denied MAP_ORDER or FAILOVER. Other roles receive neither. */
     void (*deny_order)(void *arg, const struct event *e, const char *why, struct effects *effects);
     uint64_t (*deadline)(void *arg);
-    /* A coordinator returns a new MAP_CHOSEN if a client with these feature bits could not read
-     * `chosen`, and otherwise NULL. Other roles send no maps. */
-    struct msg *(*map_for_client)(void *arg, const struct msg *chosen, uint32_t understands);
     /* Refuses new work from now on. */
     void (*stop)(void *arg);
     /* Whether nothing is under way that stopping would disturb. */

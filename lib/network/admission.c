@@ -8,12 +8,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/cluster/older.h"
-#include "lib/protocol/causes/released.h"
-
 /* Descriptors for clients and handshakes: with fewer a node would mostly refuse. */
-#define ROOM_MIN  8u
-#define SAME_FILE "start both with the same cluster file"
+#define ROOM_MIN   8u
+#define NOT_LISTED "is not in this node's cluster file"
+#define SAME_FILE  "start both with the same cluster file"
 
 struct refusal {
     char *why;
@@ -54,12 +52,13 @@ static bool key_check(const struct hello *self, const struct hello *peer,
         advice =
             "use its current key. If that is lost, see 'assent help client rotate' and 'assent "
             "help client recover'";
-    else if ((self->understands & FILE_CAME_WITH_MAP) != 0 && self->role != ROLE_CLIENT)
+    else if (self->file_came_with_map && self->role != ROLE_CLIENT)
         advice = "either it was replaced, and must stay switched off; or it is the replacement, "
                  "and waits until the change is applied";
     r->disowns = true;
-    return refuse(r, "the key %.16s... " RELEASED_NO_KEY " to %s '%s'%s; %s", hex,
-                  role_name(peer->role), peer->name, epochs, advice);
+    return refuse(
+        r, "the key %.16s... is not one that this node's cluster file gives to %s '%s'%s; %s", hex,
+        role_name(peer->role), peer->name, epochs, advice);
 }
 
 static bool node_check(const struct cluster *cluster, const struct hello *self,
@@ -67,15 +66,15 @@ static bool node_check(const struct cluster *cluster, const struct hello *self,
 {
     const struct cluster_node *node = cluster_node(cluster, peer->node);
     r->disowns = node == NULL;
-    if (node == NULL && self->role != ROLE_CLIENT && (self->understands & FILE_CAME_WITH_MAP) != 0)
+    if (node == NULL && self->role != ROLE_CLIENT && self->file_came_with_map)
         return refuse(r,
-                      "%s '%s' with id %u " RELEASED_NO_NAME ", the active one: "
+                      "%s '%s' with id %u " NOT_LISTED ", the active one: "
                       "either it was removed from the cluster, and may be switched off; or it is "
                       "new, and waits for 'assent apply'",
                       role_name(peer->role), peer->name, peer->node);
     if (node == NULL)
-        return refuse(r, "%s '%s' with id %u " RELEASED_NO_NAME "; " SAME_FILE,
-                      role_name(peer->role), peer->name, peer->node);
+        return refuse(r, "%s '%s' with id %u " NOT_LISTED "; " SAME_FILE, role_name(peer->role),
+                      peer->name, peer->node);
     if (strcmp(node->name, peer->name) != 0)
         return refuse(r,
                       "name of node %u differs: this node has '%s', the peer has '%s'; " SAME_FILE,
@@ -103,9 +102,9 @@ static bool client_check(const struct cluster *cluster, const struct hello *self
                       peer->name);
     r->disowns = client == NULL;
     if (client == NULL)
-        return refuse(r, "client '%s' " RELEASED_NO_NAME "; %s", peer->name,
-                      cluster->lease_ms == 0 ? "add it there, and restart the nodes"
-                                             : "an admin can add it with 'assent client add NAME'");
+        return refuse(
+            r, "client '%s' " NOT_LISTED "; an admin can add it with 'assent client add NAME'",
+            peer->name);
     if (peer->node != 0)
         return refuse(r, "client '%s' claims node id %u, but clients have no node id", peer->name,
                       peer->node);
@@ -113,24 +112,20 @@ static bool client_check(const struct cluster *cluster, const struct hello *self
                      r);
 }
 
-static bool has_followers(const struct cluster *cluster)
-{
-    bool has = false;
-    for (int i = 0; i < cluster->placements; i++)
-        has |= cluster->placement[i].followers > 0;
-    return has;
-}
-
 bool admission_check(const struct cluster *cluster, const struct hello *self,
                      const struct hello *peer, const uint8_t key[NOISE_KEY_BYTES], char *why,
-                     size_t why_size, bool *disowns)
+                     size_t why_size, enum connect_cause *cause)
 {
     struct refusal r = {why, why_size, false};
     bool known = peer->role == ROLE_CLIENT ? client_check(cluster, self, peer, key, &r)
                                            : node_check(cluster, self, peer, key, &r);
-    *disowns = r.disowns;
+    *cause = !known && r.disowns ? CONNECT_DISOWNED : CONNECT_OTHER;
     if (!known)
         return false;
+    if (peer->protocol < PROTOCOL_MIN) {
+        *cause = CONNECT_OTHER_VERSION;
+        return refuse(&r, "%s '%s' " OUTDATED_ADVICE, role_name(peer->role), peer->name);
+    }
     if (peer->epoch == admission_probe_epoch(self->epoch))
         return refuse(&r,
                       "'%s' is a member, but reports that the coordinators do not connect to it: "
@@ -142,33 +137,11 @@ bool admission_check(const struct cluster *cluster, const struct hello *self,
                       peer->role == ROLE_CLIENT
                           ? "give the client the cluster file that the nodes use"
                           : SAME_FILE);
-    if (peer->set_hash != self->set_hash &&
-        ((peer->understands | self->understands) & FILE_CAME_WITH_MAP) == 0)
+    if (peer->set_hash != self->set_hash && !peer->file_came_with_map && !self->file_came_with_map)
         return refuse(&r,
                       "coordinator set differs: this node has %016" PRIx64
                       ", the peer has %016" PRIx64 "; " SAME_FILE,
                       self->set_hash, peer->set_hash);
-    if (cluster->lease_ms != 0 && (peer->understands & UNDERSTANDS_MAPS) == 0)
-        return refuse(&r,
-                      "%s '%s' runs a version of Assent that knows no leases, and this cluster has "
-                      "them ('lease' in the cluster file): upgrade it",
-                      role_name(peer->role), peer->name);
-    if ((peer->understands & UNDERSTANDS_FOLLOWERS) == 0 && has_followers(cluster))
-        return refuse(&r,
-                      "%s '%s' runs a version of Assent that does not support followers, but the "
-                      "cluster file has 'followers': upgrade it",
-                      role_name(peer->role), peer->name);
-    /* Such a node could not read the maps. A client gets maps that it can read (older.h). */
-    if (peer->role != ROLE_CLIENT && (peer->understands & UNDERSTANDS_MAJORITY) == 0 &&
-        cluster_has_writes(cluster))
-        return refuse(&r,
-                      "%s '%s' runs a version of Assent that does not support majority prefixes, "
-                      "but the cluster file has 'writes': upgrade it",
-                      role_name(peer->role), peer->name);
-    if (peer->role != ROLE_CLIENT && cluster_setting_beyond(cluster, peer->understands) != NULL)
-        return refuse(
-            &r, "%s '%s' runs a version of Assent that does not know the setting '%s': upgrade it",
-            role_name(peer->role), peer->name, cluster_setting_beyond(cluster, peer->understands));
     return true;
 }
 

@@ -7,11 +7,12 @@
 
 /* False, with the reason and what to do in `why`. Both ends check: the peer is a node of the file,
  * by id, name, role and one of its keys, or a client by name and key; never this node itself; and
- * epoch and coordinator set are equal; with leases in the file the peer knows them. `key` is the
- * peer's, as it proved it. *disowns says whether the file lacks the peer or that key. */
+ * epoch and coordinator set are equal; and the peer's protocol is supported. `key` is the peer's,
+ * as it proved it. *cause is CONNECT_DISOWNED if the file lacks the peer or that key,
+ * CONNECT_OTHER_VERSION if the peer is too old, and otherwise CONNECT_OTHER. */
 bool admission_check(const struct cluster *cluster, const struct hello *self,
                      const struct hello *peer, const uint8_t key[NOISE_KEY_BYTES], char *why,
-                     size_t why_size, bool *disowns);
+                     size_t why_size, enum connect_cause *cause);
 
 /* How many clients and handshakes so many file descriptors leave room for, when `nodes` others have
  * theirs; at most CONNECTIONS_MAX and HANDSHAKES_MAX. False if it is too few to serve anybody. */

@@ -154,16 +154,6 @@ void dialer_failed(struct dialer *d, bool elsewhere)
     }
 }
 
-void dialer_repeat(struct dialer *d)
-{
-    if (d->state != DIALER_TRYING)
-        return;
-    if (d->next != NULL)
-        d->attempt(d, d->next->ai_addr);
-    else
-        dialer_look_up(d);
-}
-
 void dialer_again(struct dialer *d)
 {
     if ((d->state != DIALER_UP && d->state != DIALER_IDLE) || d->closing)

@@ -46,8 +46,6 @@ void dialer_turn(struct dialer *d, const char *host, uint16_t port);
 void dialer_up(struct dialer *d);
 /* The attempt failed. `elsewhere`: another address of the same host may do better. */
 void dialer_failed(struct dialer *d, bool elsewhere);
-/* The attempt failed, but another one at the same address, now, may do better. */
-void dialer_repeat(struct dialer *d);
 /* The connection is lost: dials again after a while. */
 void dialer_again(struct dialer *d);
 /* Forgets the attempt, if any; the owner drops it. */

@@ -133,16 +133,8 @@ static struct contact *contact_to(const struct transport *t, struct addr to)
 assent_status transport_send(struct transport *t, struct addr to, const struct msg *m)
 {
     struct contact *s = contact_to(t, to);
-    if (s == NULL || (msg_needs_of(m) & ~s->peer.understands) != 0)
-        return ASSENT_UNREACHABLE;
-    struct msg bare;
-    return contact_send(s, msg_for_older(m, s->peer.understands, &bare) ? &bare : m);
-}
-
-uint32_t transport_understood(const struct transport *t, struct addr to)
-{
-    const struct contact *s = contact_to(t, to);
-    return s == NULL ? 0 : s->peer.understands;
+    return s == NULL || s->peer.protocol < msg_protocol(m) ? ASSENT_UNREACHABLE
+                                                           : contact_send(s, m);
 }
 
 int64_t transport_clock_ahead_ms(const struct transport *t, const struct peer *peer)

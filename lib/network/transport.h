@@ -25,7 +25,8 @@ struct peer {
     enum role role;
     node_id node; /* 0 for clients */
     uint32_t incarnation;
-    uint32_t understands; /* as in its hello */
+    uint16_t protocol; /* This and the next field are those of its hello. */
+    bool file_came_with_map;
     struct client_name name;
     uint32_t rtt_us; /* from pings, 0 = not known yet */
     /* The peer's wall clock less ours, and ours less the monotonic clock, when a ping measured
@@ -43,6 +44,8 @@ struct transport_handlers {
     /* A dialled peer could not be reached, or refused; for clients' error messages. May be NULL.
      * Called for every attempt. */
     void (*dial_failed)(void *arg, node_id node, enum connect_cause cause, const char *why);
+    /* A client of the cluster file was refused, because its protocol is too old. May be NULL. */
+    void (*outdated)(void *arg, const struct client_name *client);
 };
 
 /* Zero means the value of lib/base/limits.h; tests set less. */
@@ -94,12 +97,10 @@ void transport_hang_up(struct transport *t, node_id node);
 void transport_probe(struct transport *t, node_id node);
 /* Copies the keys, and reconnects with them. */
 void transport_rekey(struct transport *t, const struct noise_keypair *keys);
-/* Queues the message (borrowed; it is encoded at once). ASSENT_UNREACHABLE: not connected, or to
- * one whose build does not know such messages, and would close the connection;
+/* Queues the message (borrowed; it is encoded at once). ASSENT_UNREACHABLE: not connected, or to a
+ * peer whose protocol is below msg_protocol();
  * ASSENT_OVERLOADED: the queue of that connection is full, nothing was queued; ASSENT_TOO_LARGE. */
 assent_status transport_send(struct transport *t, struct addr to, const struct msg *m);
-/* The feature bits of a connected node or client, or 0 if it is not connected. */
-uint32_t transport_understood(const struct transport *t, struct addr to);
 /* The connected peer of a node, or NULL. */
 const struct peer *transport_peer(const struct transport *t, node_id node);
 /* The peer's wall clock less ours, give or take rtt/2. It is valid once rtt_us is known. */

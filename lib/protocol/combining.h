@@ -16,7 +16,6 @@
     X(OPERATION, "operation")                                                                      \
     X(TXID, "txid")                                                                                \
     X(SIZE, "size")                                                                                \
-    X(VERSION, "version")                                                                          \
     X(SHARED_KEY, "shared-key")                                                                    \
     X(DEADLINE, "deadline")                                                                        \
     X(IDLE, "idle")                                                                                \

@@ -20,7 +20,6 @@ struct event_peer {
     int64_t clock_ahead_ms; /* EVENT_PEER_CLOCK */
     uint32_t rtt_us;        /* EVENT_PEER_CLOCK */
     bool silent;            /* EVENT_PEER_CLOCK: nothing was heard of it for PEER_AWAY_MS */
-    uint32_t understands;   /* EVENT_PEER_UP: UNDERSTANDS_MAPS, ... */
 };
 
 /* The storage finished the work of EFFECT_PERSIST or EFFECT_PREPARE. For EFFECT_PREPARE status may
@@ -73,7 +72,6 @@ struct event {
     uint64_t wall_ms; /* Unix time; may jump */
     struct addr from; /* EVENT_MESSAGE, EVENT_CLIENT_DOWN */
     const struct client_name *client; /* EVENT_MESSAGE from a client: its authenticated name */
-    uint32_t client_lacks;            /* with MAP_ORDER: the UNDERSTANDS_ bits that it lacks */
     union {
         struct msg *msg; /* borrowed */
         struct event_stored stored;

@@ -7,14 +7,8 @@
 
 #include "lib/protocol/sql/sql.h"
 
-/* In the request of a STATUS: the answer is to have the figures. Nodes that have none give the
- * number back as any other, and clients that know of none never count so far. */
-#define FIGURES_WANTED (UINT64_C(1) << 62)
-/* Likewise, from a client that asks often: a coordinator does not send its map, and lists the nodes
- * to which it has no working connection. */
-#define LINKS_WANTED (UINT64_C(1) << 61)
-/* Likewise, from a client that does not poll: the participant of an idle database inspects it. */
-#define INSPECTION_WANTED (UINT64_C(1) << 60)
+/* The key of the status line `database_notice` about a server with too few connections. */
+#define NOTICE_CONNECTIONS "connections"
 /* So much of a client's key stands in the line about its connections. */
 #define FIGURES_KEY_BYTES 4
 

@@ -152,7 +152,7 @@ void inquest_loaded(struct inquests *all, const struct txid *txid, struct outcom
     }
 }
 
-struct map *inquest_rescue(const struct event *e, const struct map *now, bool leases, bool majority,
+struct map *inquest_rescue(const struct event *e, const struct map *now, bool majority,
                            struct effects *effects)
 {
     struct map *m = map_decode(blob_bytes(e->msg->doubt_ask.body));
@@ -161,8 +161,6 @@ struct map *inquest_rescue(const struct event *e, const struct map *now, bool le
     if (m == NULL || m->text == NULL || m->number < MAP_ERA)
         inquest_say(effects, e, ASSENT_MALFORMED,
                     "the map cannot be read, or is not a quorum-recovery map");
-    else if (!leases)
-        inquest_say(effects, e, ASSENT_CONFIG, "it was started without 'lease' under 'times'");
     else if (map_era(now->number) == map_era(m->number) && now->set.ms == m->set.ms)
         inquest_say(effects, e, ASSENT_OK, NULL); /* a coordinator was quicker */
     else if (map_era(now->number) >= map_era(m->number))

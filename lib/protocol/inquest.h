@@ -45,7 +45,7 @@ void inquests_free(struct inquests *all);
 
 /* The map of a RESCUE, the caller's, if a node that goes by `now` shall take it. Else NULL, and the
  * sender has an answer. `majority`: the node hears F+1 coordinators. */
-struct map *inquest_rescue(const struct event *e, const struct map *now, bool leases, bool majority,
+struct map *inquest_rescue(const struct event *e, const struct map *now, bool majority,
                            struct effects *effects);
 
 #endif

@@ -2,7 +2,7 @@
 
 #include <sys/param.h>
 
-#include "lib/protocol/causes/released.h"
+#include "lib/protocol/causes/stored_text.h"
 
 static void change_write(struct writer *w, const struct map_change *c)
 {
@@ -59,7 +59,7 @@ bool map_text_is_loss(struct bytes text)
 {
     while (text.len > 0 && text.len <= MAP_CHANGE_TEXT_MAX) {
         const struct bytes line = bytes_take_line(&text);
-        if (is_record(line) || released_history_line(line, NULL) == HISTORY_LOSS)
+        if (is_record(line) || stored_history_line(line, NULL) == HISTORY_LOSS)
             return true;
     }
     return false;

@@ -2,8 +2,6 @@
 
 #include <stdlib.h>
 
-#include "lib/protocol/causes/released.h"
-
 #define PART(name, field)                                                                          \
     case MSG_##name:                                                                               \
         return offsetof(struct msg, field) + sizeof(((struct msg *)NULL)->field)
@@ -123,6 +121,9 @@ static void replicas_free(struct msg *m)
         blob_unref(m->health.unheard);
         blob_unref(m->health.slow);
         blob_unref(m->health.unbacked);
+        break;
+    case MSG_STATUS:
+        blob_unref(m->status.outdated);
         break;
     case MSG_DETOUR:
         blob_unref(m->detour.participants);
@@ -312,80 +313,9 @@ bool msg_allowed(enum msg_type type, enum role from, enum role to)
     return false;
 }
 
-uint32_t msg_needs(enum msg_type type)
+uint16_t msg_protocol(const struct msg *m)
 {
-    if (type == MSG_FEED)
-        return UNDERSTANDS_FEED;
-    if (type == MSG_MERGE_ASK || type == MSG_MERGED)
-        return UNDERSTANDS_MERGE;
-    if (type == MSG_BASE_ASK || type == MSG_BASE)
-        return UNDERSTANDS_NEW_MASTERS;
-    if (type >= MSG_DOUBT_ASK && type <= MSG_RESCUE)
-        return UNDERSTANDS_DOUBTS;
-    if (type >= MSG_HEALTH && type <= MSG_VOTE_ASK)
-        return UNDERSTANDS_HEALTH;
-    if (type >= MSG_KEEP && type <= MSG_SECURED)
-        return UNDERSTANDS_MAJORITY;
-    if (type >= MSG_MARK && type <= MSG_ACCEPT_LOSS)
-        return UNDERSTANDS_MARKS;
-    if (type == MSG_CONTEXT || type == MSG_ACTIVITY)
-        return UNDERSTANDS_ACTIVITY;
-    if (type == MSG_NAME_ASK)
-        return UNDERSTANDS_NAMES;
-    if (type == MSG_CANDIDATE || type == MSG_NAME_BOUND)
-        return UNDERSTANDS_STANDBYS;
-    if (type == MSG_RELAY)
-        return UNDERSTANDS_RELAYS;
-    if (type == MSG_APPLIED || type == MSG_UNCONFIRMED)
-        return UNDERSTANDS_ORDER;
-    if (msg_is_of_roll(type))
-        return UNDERSTANDS_ROLLS;
-    if (type == MSG_MAP_DELTA)
-        return UNDERSTANDS_DELTAS;
-    if (type == MSG_FOLLOW_ASK)
-        return UNDERSTANDS_FOLLOW_ASK;
-    if (type == MSG_FEED_OLD)
-        return UNDERSTANDS_FEED_OLD;
-    if (type == MSG_FOLLOWED || type == MSG_FAILOVER)
-        return UNDERSTANDS_FOLLOWERS;
-    return type >= MSG_MAP_ASK && type <= MSG_MAP_ORDERED ? UNDERSTANDS_MAPS : 0;
-}
-
-uint32_t msg_needs_of(const struct msg *m)
-{
-    bool majority = (m->type == MSG_COMMIT && m->commit.standbys.n > 0) ||
-                    (m->type == MSG_PREPARE && m->prepare.has_standbys) ||
-                    (m->type == MSG_VOTE && m->vote.needs != NULL);
-    return majority ? UNDERSTANDS_MAJORITY : msg_needs(m->type);
-}
-
-bool msg_for_older(const struct msg *m, uint32_t understands, struct msg *bare)
-{
-    const bool manifest = m->manifest != NULL && (understands & UNDERSTANDS_NAMES) == 0;
-    const bool cause = (m->type == MSG_VOTE || m->type == MSG_RESULT) &&
-                       (~understands & (UNDERSTANDS_CAUSES | UNDERSTANDS_OVERLOAD)) != 0;
-    if (!manifest && !cause)
-        return false;
-    memcpy(bare, m, msg_size(m->type));
-    if (manifest)
-        bare->manifest = NULL;
-    if (!cause)
-        return true;
-    struct abort_cause *own = m->type == MSG_VOTE ? &bare->vote.cause : &bare->result.cause;
-    own->overload = (struct overload){0};
-    if ((understands & UNDERSTANDS_CAUSES) == 0)
-        *own = (struct abort_cause){0};
-    return true;
-}
-
-void msg_from_older(struct msg *m, uint32_t understands)
-{
-    if ((understands & UNDERSTANDS_CAUSES) != 0)
-        return;
-    if (m->type == MSG_VOTE)
-        m->vote.cause = released_abort_cause(blob_bytes(m->vote.detail));
-    else if (m->type == MSG_RESULT)
-        m->result.cause = released_abort_cause(blob_bytes(m->result.detail));
+    return m->type == MSG_STATUS && m->status.outdated != NULL ? 7 : PROTOCOL_MIN;
 }
 
 bool msg_takes_manifest(enum msg_type type)

@@ -125,6 +125,7 @@ struct msg_prepare {
     uint32_t time_left_ms;
     uint64_t placement_hash;
     uint32_t pin;      /* the participant's incarnation when the leader first sent this */
+    bool refuse;       /* The leader is overloaded: vote to abort before taking any lock. */
     bool one_phase;    /* the only participant decides and applies at once */
     bool has_standbys; /* The leader sends KEEP to standbys. */
     struct blob *ops;
@@ -323,8 +324,23 @@ struct msg_watch_result {
     struct blob *results; /* the changed keys, newest values, or the changes; NULL: none */
 };
 
+/* What a client asks for, or reports, in addition to a node's usual status. */
+struct status_options {
+    bool figures;
+    /* The client asks often. A coordinator does not send its map, and lists the nodes to which it
+     * has no working connection. */
+    bool links;
+    bool inspection; /* The client does not poll, so the participant inspects an idle database. */
+    struct overload
+        refusal; /* A gateway's own queue has refused. Only `at` and `wait_ms` travel. */
+};
+
+#define STATUS_REQUEST_MAX ((UINT64_C(1) << 48) - 1)
+
 struct msg_status {
-    uint64_t request;
+    uint64_t request; /* It is at most STATUS_REQUEST_MAX. */
+    struct status_options options;
+    struct blob *outdated; /* It names a package that a gateway has refused, or is NULL. */
 };
 
 /* A node's own account of itself: text lines "name value", for `assent status`. */
@@ -535,7 +551,7 @@ struct msg {
     uint32_t refs;
     enum msg_type type;
     struct tx_head head; /* zero for messages that are about no transaction */
-    /* It can accompany the types of msg_takes_manifest(), and is left out for released nodes. */
+    /* It can accompany the types of msg_takes_manifest(). */
     struct blob *manifest;
     union {
         struct msg_commit commit;
@@ -604,14 +620,7 @@ bool msg_allowed(enum msg_type type, enum role from, enum role to);
 bool msg_has_head(enum msg_type type);
 /* Whether the message can report votes, and thus have a manifest (lib/protocol/sql/manifest.h). */
 bool msg_takes_manifest(enum msg_type type);
-/* What its receiver must understand (UNDERSTANDS_MAPS, ...); 0: every build knows it. */
-uint32_t msg_needs(enum msg_type type);
-/* The same for one message, which may have optional fields that need more. */
-uint32_t msg_needs_of(const struct msg *m);
-/* Returns whether a message has optional fields that a peer with these features cannot read. If so,
- * *bare is a copy without them, which borrows everything else and must not be released. */
-bool msg_for_older(const struct msg *m, uint32_t understands, struct msg *bare);
-/* Fills in the typed fields that a sender with these features states only in text. */
-void msg_from_older(struct msg *m, uint32_t understands);
+/* Returns the lowest protocol whose nodes can read the message. Others close the connection. */
+uint16_t msg_protocol(const struct msg *m);
 
 #endif

@@ -21,47 +21,12 @@ const char *role_name(enum role role);
 
 /* The protocol of this build, and the oldest one that it works with, which is that of the release
  * before it. Both numbers apply to the nodes, to libassent and to the gateway's HTTP API. */
-#define PROTOCOL_VERSION     7
+#define PROTOCOL_NUMBER      7
 #define PROTOCOL_MIN         6
 #define PROTOCOL_MIN_RELEASE "0.6.0"
-
-/* What a build can do, as its hello says: a bit each, never given again. */
-#define UNDERSTANDS_MAPS        (1u << 0) /* maps that bring a cluster file, and leases */
-#define UNDERSTANDS_FEED        (1u << 1)
-#define UNDERSTANDS_FOLLOWERS   (1u << 2) /* maps with replicas that follow */
-#define UNDERSTANDS_MERGE       (1u << 3) /* prefixes with several masters */
-#define UNDERSTANDS_FEED_OLD    (1u << 4)
-#define UNDERSTANDS_DOUBTS      (1u << 5)  /* what is in doubt, forced outcomes, rescues */
-#define UNDERSTANDS_ROLLS       (1u << 6)  /* leases that are renewed through a caller */
-#define UNDERSTANDS_DELTAS      (1u << 7)  /* a map as its difference from the one before */
-#define UNDERSTANDS_NEW_MASTERS (1u << 8)  /* masters that are added while the cluster works */
-#define UNDERSTANDS_FOLLOW_ASK  (1u << 9)  /* a last part with every version */
-#define UNDERSTANDS_HEALTH      (1u << 10) /* HEALTH, DETOUR, VOTE_ASK and evictions */
-#define UNDERSTANDS_MAJORITY    (1u << 11) /* prefixes with `writes: majority` */
-#define UNDERSTANDS_MARKS       (1u << 12) /* the detection and repair of restored disks */
-#define UNDERSTANDS_GROUPS      (1u << 13) /* combined transactions, and the setting `combine` */
-#define UNDERSTANDS_TARGETS     (1u << 14) /* the target in the active cluster file */
-#define UNDERSTANDS_CALL_RIGHTS (1u << 15) /* the rights `call` and `no-call` */
-#define UNDERSTANDS_ACTIVITY    (1u << 16) /* CONTEXT and ACTIVITY */
-#define UNDERSTANDS_NAMES       (1u << 17) /* manifests and NAME_ASK */
-#define UNDERSTANDS_STANDBYS    (1u << 18) /* `standby-of`, CANDIDATE and NAME_BOUND */
-#define UNDERSTANDS_CAUSES      (1u << 19) /* typed causes in VOTE, RESULT and the greeting */
-#define UNDERSTANDS_OVERLOAD    (1u << 20) /* the bottleneck in such a cause */
-#define UNDERSTANDS_DRAINS      (1u << 21) /* the setting `drained` */
-#define UNDERSTANDS_RELAYS      (1u << 22) /* RELAY */
-#define UNDERSTANDS_ADOPTION    (1u << 23) /* owners that vote for a former owner's branches */
-#define UNDERSTANDS_ORDER       (1u << 24) /* APPLIED and UNCONFIRMED */
-#define UNDERSTANDS_ALL                                                                            \
-    (UNDERSTANDS_CALL_RIGHTS | UNDERSTANDS_MAPS | UNDERSTANDS_FEED | UNDERSTANDS_FOLLOWERS |       \
-     UNDERSTANDS_MERGE | UNDERSTANDS_FEED_OLD | UNDERSTANDS_DOUBTS | UNDERSTANDS_ROLLS |           \
-     UNDERSTANDS_DELTAS | UNDERSTANDS_NEW_MASTERS | UNDERSTANDS_FOLLOW_ASK | UNDERSTANDS_HEALTH |  \
-     UNDERSTANDS_MAJORITY | UNDERSTANDS_MARKS | UNDERSTANDS_GROUPS | UNDERSTANDS_TARGETS |         \
-     UNDERSTANDS_ACTIVITY | UNDERSTANDS_NAMES | UNDERSTANDS_STANDBYS | UNDERSTANDS_CAUSES |        \
-     UNDERSTANDS_OVERLOAD | UNDERSTANDS_DRAINS | UNDERSTANDS_RELAYS | UNDERSTANDS_ADOPTION |       \
-     UNDERSTANDS_ORDER)
-/* Beside these: its cluster file came with a map. Coordinators may be others than in the file of
- * the start, which another node or a client still has: the map's number says who decides. */
-#define FILE_CAME_WITH_MAP (1u << 31)
+/* This follows the name of a peer whose protocol is below PROTOCOL_MIN. */
+#define OUTDATED_ADVICE                                                                            \
+    "runs a release of Assent that is too old: install " PROTOCOL_MIN_RELEASE " there"
 
 /* Where a message goes or came from: a node, or (node 0) one client connection. */
 struct addr {

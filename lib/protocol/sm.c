@@ -21,12 +21,14 @@ static _Noreturn __attribute__((noinline, cold)) void refuse(const struct sm_tab
     abort();
 }
 
-void sm_move(const struct sm_table *table, int *state, int to, const struct txid *about)
+void sm_move(const struct sm_table *table, const void *machine, int *state, int to,
+             const struct txid *about)
 {
     int from = *state;
     if (from < 0 || from >= table->n || (table->state[from].next & SM_TO(to)) == 0)
         refuse(table, from, to, about);
     *state = to;
+    table->invariant(machine, from);
     if (sm_listener != NULL && about != NULL)
         sm_listener(table, about, from, to);
 }

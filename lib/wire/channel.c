@@ -25,7 +25,6 @@
 
 #include <sodium.h>
 
-#include "lib/protocol/causes/released.h"
 #include "lib/wire/codec.h"
 #include "lib/base/text.h"
 
@@ -53,7 +52,7 @@ static const uint8_t magic[4] = {'A', 'S', 'N', 'T'};
  * memory for the rest of the connection */
 #define STREAM_BYTES_KEPT (256u * 1024u)
 
-_Static_assert(HELLO_BYTES_MIN + NAME_BYTES_MAX + 4u <= HELLO_BYTES_MAX, "our hello fits");
+_Static_assert(HELLO_BYTES_MIN + NAME_BYTES_MAX + 6u <= HELLO_BYTES_MAX, "our hello fits");
 _Static_assert(HELLO_BYTES_MAX <= DETAIL_BYTES_MAX, "a greeting holds a hello or a sentence");
 _Static_assert(LENGTH_BYTES + MESSAGE_3_BYTES + HELLO_BYTES_MAX <= EARLY_BYTES_MAX, "invariant 2");
 _Static_assert(LENGTH_BYTES + GREETING_BYTES_MAX <= EARLY_BYTES_MAX, "invariant 2");
@@ -71,7 +70,7 @@ enum answer {
 
 /* The first byte of the responder's first record. */
 enum greeting {
-    GREETING_REFUSED_IN_TEXT = 0, /* One side lacks UNDERSTANDS_CAUSES. */
+    GREETING_OUTDATED = 0, /* One end is too old. Every release can read this refusal. */
     GREETING_ADMITTED = 1,
     GREETING_REFUSED = 2,
     GREETING_DISOWNED = 3,
@@ -91,8 +90,6 @@ enum stage {
 struct channel {
     enum channel_state state;
     enum stage stage;
-    uint8_t version; /* of this connection: the initiator's */
-    uint8_t older_version;
     uint8_t cluster[CLUSTER_ID_BYTES];
     struct hello self, peer;
     uint8_t peer_key[NOISE_KEY_BYTES];
@@ -155,8 +152,8 @@ static void fail_other_version(struct channel *c, uint8_t theirs)
 {
     c->cause = CONNECT_OTHER_VERSION;
     channel_fail(c,
-                 "the peer speaks version %u of the wire format, we speak version %u: upgrade the "
-                 "older of the two",
+                 "the peer speaks version %u of the wire format, and this program version %u: "
+                 "upgrade the older of the two to release " PROTOCOL_MIN_RELEASE " or later",
                  theirs, CHANNEL_VERSION);
 }
 
@@ -167,6 +164,8 @@ static void put_length(struct writer *out, size_t len)
 }
 
 /* ---- hello ---- */
+
+#define FLAG_FILE_CAME_WITH_MAP (1u << 31)
 
 static void hello_encode(const struct channel *c, struct writer *out)
 {
@@ -179,8 +178,8 @@ static void hello_encode(const struct channel *c, struct writer *out)
     writer_u64(out, hello->set_hash);
     writer_u8(out, (uint8_t)len);
     writer_raw(out, hello->name, len);
-    if (c->version > CHANNEL_VERSION_FIRST)
-        writer_u32(out, hello->understands);
+    writer_u32(out, PROTOCOL_6_FLAGS | (hello->file_came_with_map ? FLAG_FILE_CAME_WITH_MAP : 0));
+    writer_u16(out, hello->protocol);
 }
 
 static bool role_known(unsigned role)
@@ -189,7 +188,7 @@ static bool role_known(unsigned role)
 }
 
 /* What follows is a later build's, and not for us. */
-static bool hello_decode(const struct channel *c, struct bytes encoded, struct hello *out)
+static bool hello_decode(struct bytes encoded, struct hello *out)
 {
     struct reader r = reader_of(encoded);
     struct hello hello = {.role = reader_u8(&r),
@@ -201,10 +200,13 @@ static bool hello_decode(const struct channel *c, struct bytes encoded, struct h
     if (len > NAME_BYTES_MAX)
         return false;
     reader_raw(&r, hello.name, len);
-    bool first = c->version == CHANNEL_VERSION_FIRST;
-    if (!first)
-        hello.understands = reader_u32(&r);
-    if ((first ? !reader_done(&r) : r.bad) || !role_known(hello.role) || hello.node > NODES_MAX)
+    const uint32_t flags = reader_u32(&r);
+    hello.file_came_with_map = (flags & FLAG_FILE_CAME_WITH_MAP) != 0;
+    if (r.rest.len > 0)
+        hello.protocol = reader_u16(&r);
+    else if ((flags & PROTOCOL_6_FLAGS) == PROTOCOL_6_FLAGS)
+        hello.protocol = 6;
+    if (r.bad || !role_known(hello.role) || hello.node > NODES_MAX)
         return false;
     if ((hello.node == 0) != (hello.role == ROLE_CLIENT))
         return false;
@@ -261,21 +263,13 @@ static struct channel *channel_new(const uint8_t cluster[CLUSTER_ID_BYTES],
     return c;
 }
 
-static bool version_spoken(uint8_t version)
-{
-    return version >= CHANNEL_VERSION_FIRST && version <= CHANNEL_VERSION;
-}
-
 struct channel *channel_connect(const uint8_t cluster[CLUSTER_ID_BYTES], const struct hello *self,
-                                const struct noise_keypair *s, const uint8_t rs[NOISE_KEY_BYTES],
-                                uint8_t version)
+                                const struct noise_keypair *s, const uint8_t rs[NOISE_KEY_BYTES])
 {
     struct channel *c = channel_new(cluster, self, STAGE_ANSWER);
-    channel_require(version_spoken(version), "channel_connect with an unknown version");
-    c->version = version;
     uint8_t *at = c->preface;
     memcpy(at, magic, sizeof magic);
-    at[sizeof magic] = version;
+    at[sizeof magic] = CHANNEL_VERSION;
     at[OPENING_BYTES] = (uint8_t)self->role;
     memcpy(at + OPENING_BYTES + 1, cluster, CLUSTER_ID_BYTES);
     memcpy(c->peer_key, rs, NOISE_KEY_BYTES);
@@ -323,11 +317,11 @@ static void take_opening(struct channel *c, struct bytes unit)
         channel_fail(c, "the peer does not speak Assent's protocol: its first bytes are %s", got);
         return;
     }
-    c->version = unit.data[sizeof magic];
-    if (!version_spoken(c->version)) {
+    const uint8_t version = unit.data[sizeof magic];
+    if (version != CHANNEL_VERSION) {
         refuse(c, ANSWER_OTHER_VERSION);
         writer_u8(&c->out, CHANNEL_VERSION);
-        fail_other_version(c, c->version);
+        fail_other_version(c, version);
         return;
     }
     c->stage = STAGE_PREFACE;
@@ -386,7 +380,7 @@ static void take_message_3(struct channel *c, struct bytes message)
     if (!good)
         channel_fail(c, "the peer did not prove its key: message 3 of the handshake is forged "
                         "or damaged");
-    else if (!hello_decode(c, writer_view(&payload), &c->peer))
+    else if (!hello_decode(writer_view(&payload), &c->peer))
         channel_fail(c, "the peer's hello is malformed");
     else if (c->peer.role != c->preface[OPENING_BYTES])
         channel_fail(c, "the peer's hello and preface name different roles");
@@ -398,20 +392,15 @@ static void take_message_3(struct channel *c, struct bytes message)
     writer_free(&payload);
 }
 
-void channel_rename(struct channel *c, const char name[NAME_BYTES_MAX + 1])
+void channel_set_cause(struct channel *c, enum connect_cause cause)
 {
-    memcpy(c->self.name, name, sizeof c->self.name);
-}
-
-void channel_disown(struct channel *c)
-{
-    c->cause = CONNECT_DISOWNED;
+    c->cause = cause;
 }
 
 static uint8_t refusing_greeting(const struct channel *c)
 {
-    if ((c->peer.understands & c->self.understands & UNDERSTANDS_CAUSES) == 0)
-        return GREETING_REFUSED_IN_TEXT;
+    if (c->peer.protocol < PROTOCOL_MIN)
+        return GREETING_OUTDATED;
     return c->cause == CONNECT_DISOWNED ? GREETING_DISOWNED : GREETING_REFUSED;
 }
 
@@ -448,8 +437,6 @@ static void take_answer(struct channel *c, struct bytes unit)
         channel_fail(c, "the peer did not take our first bytes for Assent's protocol");
         return;
     case ANSWER_OTHER_VERSION:
-        if (version_spoken(unit.data[1]) && unit.data[1] < c->version)
-            c->older_version = unit.data[1];
         fail_other_version(c, unit.data[1]);
         return;
     case ANSWER_OTHER_CLUSTER:
@@ -509,11 +496,11 @@ static void read_greeting(struct channel *c, struct bytes greeting)
 {
     struct reader r = reader_of(greeting);
     uint8_t verdict = reader_u8(&r);
-    if (verdict == GREETING_REFUSED_IN_TEXT) {
-        fail_refused(c, released_connect_cause(r.rest), r.rest);
+    if (verdict == GREETING_OUTDATED) {
+        fail_refused(c, CONNECT_OTHER_VERSION, r.rest);
     } else if (verdict == GREETING_REFUSED || verdict == GREETING_DISOWNED) {
         fail_refused(c, verdict == GREETING_REFUSED ? CONNECT_REFUSED : CONNECT_DISOWNED, r.rest);
-    } else if (verdict != GREETING_ADMITTED || !hello_decode(c, r.rest, &c->peer)) {
+    } else if (verdict != GREETING_ADMITTED || !hello_decode(r.rest, &c->peer)) {
         channel_fail(c, "the peer's hello is malformed");
     } else {
         c->stage = STAGE_RECORDS;
@@ -734,11 +721,6 @@ enum connect_cause channel_cause(const struct channel *c)
 const char *channel_why(const struct channel *c)
 {
     return c->why;
-}
-
-uint8_t channel_older_version(const struct channel *c)
-{
-    return c->older_version;
 }
 
 const struct hello *channel_peer(const struct channel *c)

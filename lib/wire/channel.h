@@ -13,9 +13,8 @@
  *               frames is cut into records; REKEY in each direction after every
  *               CHANNEL_REKEY_RECORDS records
  *
- * Hello: role, node id, incarnation, epoch, set hash, name, what the peer understands: encoded by
- * the channel. Version 1 has no last one, and refuses a hello that has: an initiator begins with
- * CHANNEL_VERSION, and takes the responder's when it is refused for that. */
+ * The channel encodes the hello: role, node id, incarnation, epoch, set hash, name, flags and
+ * protocol number. */
 #ifndef LIB_WIRE_CHANNEL_H
 #define LIB_WIRE_CHANNEL_H
 
@@ -23,9 +22,12 @@
 #include "lib/wire/noise.h"
 
 #define CHANNEL_VERSION       2
-#define CHANNEL_VERSION_FIRST 1 /* still spoken */
 #define CHANNEL_REKEY_RECORDS 65536u
 #define CLUSTER_ID_BYTES      16
+
+/* Release 0.6.0 sends no protocol number. It sends these flags instead, and requires them of its
+ * peers, in the hello and in the status line `features`. */
+#define PROTOCOL_6_FLAGS 0x1ffffffu
 
 /* It takes the place of a cluster id while a machine joins (docs/internals/joining.md), so that
  * nodes and joining machines refuse each other. */
@@ -38,7 +40,10 @@ struct hello {
     uint32_t epoch;
     uint64_t set_hash;
     char name[NAME_BYTES_MAX + 1];
-    uint32_t understands; /* UNDERSTANDS_MAPS, ...; 0 from a peer of version 1 */
+    uint16_t protocol; /* It is 0 if the peer predates protocol numbers. */
+    /* The sender's cluster file came with a map. Its coordinators may then differ from those of
+     * the file with which another node or a client has started, and the map's number decides. */
+    bool file_came_with_map;
 };
 
 enum channel_state {
@@ -50,12 +55,11 @@ enum channel_state {
 
 struct channel;
 
-/* Initiator: rs is the key pinned for the peer, `version` one that is spoken. Never NULL, but
+/* Initiator: rs is the key pinned for the peer. Never NULL, but
  * CHANNEL_FAILED at once if rs is no valid key; else the first bytes to send are in out. `s` is
  * copied, and wiped when it was used. */
 struct channel *channel_connect(const uint8_t cluster[CLUSTER_ID_BYTES], const struct hello *self,
-                                const struct noise_keypair *s, const uint8_t rs[NOISE_KEY_BYTES],
-                                uint8_t version);
+                                const struct noise_keypair *s, const uint8_t rs[NOISE_KEY_BYTES]);
 /* Responder. */
 struct channel *channel_accept(const uint8_t cluster[CLUSTER_ID_BYTES], const struct hello *self,
                                const struct noise_keypair *s);
@@ -66,9 +70,6 @@ enum channel_state channel_state(const struct channel *c);
 const char *channel_why(const struct channel *c);
 /* Returns the cause of CHANNEL_FAILED. */
 enum connect_cause channel_cause(const struct channel *c);
-/* Of an initiator that was refused for its version: the older one with which the same responder can
- * be tried again; 0: there is none, or it was something else. */
-uint8_t channel_older_version(const struct channel *c);
 
 /* Feeds bytes from the socket. In CHANNEL_CHECK they are kept, up to a few KiB, and taken up by
  * channel_admit. Take the frames (channel_next_frame) after each call: nothing else bounds them. */
@@ -79,10 +80,8 @@ uint64_t channel_records(const struct channel *c);
 /* The peer, as it authenticated itself: from CHANNEL_CHECK (responder) or CHANNEL_OPEN on. */
 const struct hello *channel_peer(const struct channel *c);
 const uint8_t *channel_peer_key(const struct channel *c);
-/* Responder, before channel_admit: changes the name in its own hello. */
-void channel_rename(struct channel *c, const char name[NAME_BYTES_MAX + 1]);
-/* Responder, before channel_admit: gives its refusal the cause CONNECT_DISOWNED. */
-void channel_disown(struct channel *c);
+/* Records why this end refuses the peer. A responder calls it before channel_admit(). */
+void channel_set_cause(struct channel *c, enum connect_cause cause);
 /* Responder's verdict on channel_peer(): NULL admits; a sentence refuses, is sent, and the state is
  * CHANNEL_FAILED after it. */
 void channel_admit(struct channel *c, const char *refusal);

@@ -45,17 +45,34 @@ static const struct sm_state branch_states[] = {
     [BRANCH_COMMITTED] = {"COMMITTED", 0},
     [BRANCH_ABORTED] = {"ABORTED", 0},
 };
-static const struct sm_table branch_table = {"participant transaction", 8, branch_states};
 
 static bool is_active(int state)
 {
     return state >= BRANCH_LOCKING && state <= BRANCH_ABORTING;
 }
 
+static void branch_invariant(const void *machine, int from)
+{
+    const struct branch *b = machine;
+    const bool commits = b->state == BRANCH_COMMITTING || b->state == BRANCH_COMMITTED;
+    const bool aborts = b->state == BRANCH_ABORTING || b->state == BRANCH_ABORTED;
+    const bool is_locked = b->state >= BRANCH_PREPARING && b->state <= BRANCH_ABORTING;
+    INVARIANT(I1, commits == (b->outcome.kind == OUTCOME_COMMITTED));
+    INVARIANT(I1, !aborts || b->outcome.kind == OUTCOME_ABORTED);
+    INVARIANT(I2, !commits || from != BRANCH_PREPARING || b->one_phase);
+    INVARIANT(I5, b->state != BRANCH_COMMITTED || b->outcome_durable);
+    INVARIANT(I7, !commits || b->outcome.commit_ts >= b->prepare_ts);
+    INVARIANT(P2, !is_active(b->state) || b->claim != NULL);
+    INVARIANT(P2, !is_locked || b->unsettled);
+}
+
+static const struct sm_table branch_table = {"participant transaction", 8, branch_states,
+                                             branch_invariant};
+
 void branch_move(struct participant *p, struct branch *b, enum branch_state to)
 {
     bool before = is_active(b->state);
-    sm_move(&branch_table, &b->state, to, &b->head.txid);
+    sm_move(&branch_table, b, &b->state, to, &b->head.txid);
     p->branches.active += is_active(to);
     p->branches.active -= before;
     if (to == BRANCH_COMMITTED || to == BRANCH_ABORTED) {
@@ -136,7 +153,7 @@ bool ts_refused(const struct participant *p, hlc_ts ts, char *why, size_t why_si
 {
     uint32_t most_ms = p->config.clock_ahead_ms > p->config.txid_skew_ms ? p->config.clock_ahead_ms
                                                                          : p->config.txid_skew_ms;
-    if (p->config.lease_ms > 0 && ts <= lease_ceiling(p))
+    if (ts <= lease_ceiling(p))
         return false; /* the next map would bring it into all clocks anyway */
     return clocks_refuse(&p->clocks, ts, p->clock.last + hlc_from_ms(LAST_MS), p->wall_ms, most_ms,
                          why, why_size);
@@ -625,11 +642,6 @@ static void on_peer_up(struct participant *p, const struct event_peer *peer)
     struct branch *b, *next;
     p->up[peer->node] = peer->incarnation;
     p->silent[peer->node] = false;
-    node_set_put(&p->rolls.understood_by, peer->node, (peer->understands & UNDERSTANDS_ROLLS) != 0);
-    node_set_put(&p->fills.give_versions, peer->node,
-                 (peer->understands & UNDERSTANDS_FOLLOW_ASK) != 0);
-    node_set_put(&p->quarantine.understood_by, peer->node,
-                 (peer->understands & UNDERSTANDS_MARKS) != 0);
     vitals_peer_up(p, peer);
     lease_ask(p);
     TAILQ_FOREACH_SAFE (b, &p->branches.open, link, next) {
@@ -751,7 +763,7 @@ void participant_stats(const struct participant *p, uint64_t now_us, struct part
     *out = p->stats;
     out->floor = p->past.watermark;
     /* The next map brings the lease ceiling into all timestamps. */
-    const hlc_ts ceiling = p->config.lease_ms > 0 ? lease_ceiling(p) : 0;
+    const hlc_ts ceiling = lease_ceiling(p);
     out->timestamps_ahead_ms =
         clocks_lead_ms(&p->clocks, ceiling > p->clock.last ? ceiling : p->clock.last,
                        p->config.txid_skew_ms + p->config.clock_ahead_ms);

@@ -43,10 +43,10 @@ struct participant_config {
     uint32_t retention_ms;
     uint32_t clock_ahead_ms;
     uint32_t txid_skew_ms;
-    uint32_t changes_max;  /* kept for watches; 0: CHANGES_MAX */
-    bool has_database;     /* Its log has no other copy, whatever prefixes it holds. */
-    uint32_t lease_ms;     /* 0: none are needed, and the map never changes */
-    const struct map *map; /* the first one; copied. NULL: one without prefixes */
+    uint32_t changes_max; /* kept for watches; 0: CHANGES_MAX */
+    bool has_database;    /* Its log has no other copy, whatever prefixes it holds. */
+    uint32_t lease_ms;
+    const struct map *map;                 /* the first one; copied. NULL: one without prefixes */
     const struct participant_files *files; /* borrowed. NULL: the cluster file never changes */
     uint64_t seed;                         /* spreads repetitions; for what no client may foresee */
 };

@@ -209,8 +209,7 @@ void force_message(struct participant *p, const struct event *e)
 
 void force_rescue_message(struct participant *p, const struct event *e)
 {
-    struct map *m =
-        inquest_rescue(e, p->map, p->leases.leased, doubt_hears_majority(p), p->effects);
+    struct map *m = inquest_rescue(e, p->map, doubt_hears_majority(p), p->effects);
     if (m == NULL)
         return;
     lease_adopt(p, m);

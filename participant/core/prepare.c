@@ -57,6 +57,7 @@ static uint64_t acceptor_rank(const struct participant *p, const struct branch *
  * standbys must not wait for any one coordinator, so its votes always go to all. */
 static void vote_prepared(struct participant *p, struct branch *b, bool all)
 {
+    INVARIANT(I5, b->state == BRANCH_PREPARED);
     bool sent[COORDINATORS_MAX] = {false};
     int n = all || b->has_standbys ? p->config.coordinators : p->f + 1;
     if (MUTANT(MAJORITY_VOTES_THRIFTY) && !all)
@@ -84,6 +85,7 @@ void prepare_vote_asked(struct participant *p, struct branch *b)
 void vote_aborted(struct participant *p, struct branch *b, assent_status reason,
                   struct blob *detail)
 {
+    INVARIANT(P1, b->state < BRANCH_PREPARED);
     b->outcome = (struct outcome){OUTCOME_ABORTED, 0, reason};
     blob_unref(b->detail);
     b->detail = detail;
@@ -145,6 +147,10 @@ static void prepare_expired(struct participant *p, const struct msg *m)
 static assent_status refuse_early(const struct participant *p, const struct msg_prepare *m,
                                   char *why, size_t why_size)
 {
+    if (m->refuse) {
+        snprintf(why, why_size, "a queue of the coordinator has refused the transaction");
+        return ASSENT_OVERLOADED;
+    }
     bool pinned = m->pin == p->config.incarnation;
     if (MUTANT(PIN_SKIPPED))
         pinned = true;
@@ -300,6 +306,7 @@ void prepare_locked(struct participant *p, struct branch *b)
     b->lock_wait_us = (uint32_t)(p->now_us - b->arrived_us);
     if (!MUTANT(TS_BEFORE_LOCKS))
         b->prepare_ts = issue_ts(p);
+    INVARIANT(P3, b->prepare_ts < p->ceiling_emitted);
     branch_locked(p, b);
     if (b->one_phase)
         p->resource->decided(p->resource->arg, b->claim); /* it waits only for its own record */

@@ -63,6 +63,8 @@ void check_database(const struct server *server, const struct setup *setup, stru
     if (perform(p, scan, "", problems))
         try_transaction(p, run, problems);
     pool_free(p);
+    if (job_scan(scan)->lacks_connections)
+        job_notice(scan, "%s", job_scan(scan)->connection_advice);
     foreign_describe(scan, setup->cluster, server->dialect, clock_wall_ms(),
                      &job_scan(scan)->notices);
     print_warnings(&job_scan(scan)->notices);

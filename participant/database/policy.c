@@ -539,7 +539,6 @@ static void take_room(struct policy *p, struct server_room *room)
 void policy_scanned(struct policy *p, struct job *job, struct facts *facts)
 {
     struct scan_job *scan = job_scan(job);
-    char advice[DETAIL_BYTES_MAX + 1];
     if (!MUTANT(POOL_TRUSTS_ABANDONED_SCAN) && scan->abandoned)
         return;
     take_facts(p, job, facts);
@@ -552,8 +551,7 @@ void policy_scanned(struct policy *p, struct job *job, struct facts *facts)
         take_room(p, &scan->room);
     scan->room.connections = p->room;
     scan->journal_bytes = p->facts.journal_bytes;
-    if (room_is_short(&p->room, own_connections(p), advice))
-        job_notice(job, "%s", advice);
+    scan->lacks_connections = room_is_short(&p->room, own_connections(p), scan->connection_advice);
 }
 
 void policy_moved(struct policy *p)

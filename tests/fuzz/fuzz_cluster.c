@@ -7,7 +7,6 @@
 #include <stdlib.h>
 
 #include "lib/cluster/cluster.h"
-#include "lib/cluster/older.h"
 #include "lib/cluster/change/origin.h"
 #include "lib/cluster/text.h"
 #include "lib/cluster/write.h"

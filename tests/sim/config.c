@@ -241,7 +241,7 @@ void sim_config_late_follower(struct sim_config *c)
 {
     sim_config_calm(c);
     c->participants = 3;
-    c->lease_ms = LEASE_MS_NEW;
+    c->lease_ms = LEASE_MS_DEFAULT;
     c->followers = c->stalls_followers = true;
     c->duration_us = 5000000;
     c->workload.clients = c->workload.prefixes = 1;

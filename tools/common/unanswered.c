@@ -18,6 +18,12 @@ enum unanswered_cause unanswered_cause(const assent_node *nodes, size_t n, size_
     return of[admin_node_cause(nodes, n, i)];
 }
 
+bool unanswered_is_running(const assent_node *nodes, size_t n, size_t i)
+{
+    const enum unanswered_cause cause = unanswered_cause(nodes, n, i);
+    return cause == UNANSWERED_LATE || cause == UNANSWERED_OTHER_VERSION;
+}
+
 size_t unanswered_find_callers_fault(const assent_node *nodes, size_t n)
 {
     size_t i = 0;
@@ -37,8 +43,9 @@ const char *unanswered_advice(enum unanswered_cause cause)
             "ASSENT_CLUSTER. " UNANSWERED_GET_THE_FILE,
         [UNANSWERED_OTHER_NODE] = "Another node or program has that address, so your cluster file "
                                   "may be out of date. " UNANSWERED_GET_THE_FILE,
-        [UNANSWERED_OTHER_VERSION] = "The node is running, but this program cannot talk to its "
-                                     "version of Assent",
+        [UNANSWERED_OTHER_VERSION] = "The node is running, but a release of Assent works only with "
+                                     "the one before it and the one after it: see "
+                                     "docs/guides/upgrade.md",
     };
     return advice[cause];
 }

@@ -16,7 +16,7 @@ enum unanswered_cause {
     UNANSWERED_REFUSED,       /* It does not admit this client. */
     UNANSWERED_OTHER_CLUSTER, /* A node of another cluster has its address. */
     UNANSWERED_OTHER_NODE,    /* Another node, or another program, has its address. */
-    UNANSWERED_OTHER_VERSION, /* It uses another wire format. */
+    UNANSWERED_OTHER_VERSION, /* Its release is too far from the caller's. */
     UNANSWERED_CAUSES,
 };
 
@@ -29,6 +29,8 @@ static inline bool unanswered_blames_caller(enum unanswered_cause cause)
     return cause >= UNANSWERED_REFUSED;
 }
 
+/* Returns whether the node runs, although it has not answered or has refused the question. */
+bool unanswered_is_running(const assent_node *nodes, size_t n, size_t i);
 /* Returns the index of the first node with such a cause, or n if there is none. */
 size_t unanswered_find_callers_fault(const assent_node *nodes, size_t n);
 /* What is wrong and what to do, for a cause that blames the caller. */

@@ -94,16 +94,12 @@ static bool find_move(const struct view *view, int unfinished, const struct obse
 
 static void ask_coordinators(struct change_state *c, const struct cluster_state *state)
 {
-    c->unattended = cluster_state_coordinators(state) > 0;
     EACH_NODE (node, state) {
-        c->unattended &= !node->has.change_pending;
         if (node->change_refused != NULL && c->step.kind == STEP_ACTIVATE) {
             c->blocked = true;
             SAY(c, "%s", node->change_refused);
         }
     }
-    if (c->unattended && c->step.kind != STEP_WAIT)
-        SAY(c, "the coordinators are too old to take its next step; run 'assent change resume'");
 }
 
 struct change_state change_state_of(const struct cluster_state *state)

@@ -9,7 +9,6 @@
 struct change_state {
     struct cluster_target target; /* Its file is NULL if no further file is pending. */
     struct plan_step step;
-    bool unattended;    /* There is a target, but the coordinators are too old to carry it out. */
     bool blocked;       /* An operator must act. */
     char waits[768];    /* This says what it waits for. It is empty if no change is in progress. */
     char summary[1024]; /* This also says how to follow and to cancel it. */

@@ -53,17 +53,12 @@ void findings_add(json_t *all, bool problem, const char *topic, const char *form
                                          "topic", topic, "text", text));
 }
 
-/* False: it is so old that it has no figures. */
-static bool look_at_version(const struct patient *p)
+static void look_at_version(const struct patient *p)
 {
-    const bool found = p->own->version != NULL;
-    const char *version = found ? p->own->version : "an earlier version";
-    if (strcmp(version, version_text) != 0)
+    if (p->own->version != NULL && strcmp(p->own->version, version_text) != 0)
         findings_add(p->all, false, "versions",
-                     "%s runs %s, but this command is version %s: finish the upgrade%s",
-                     p->node->name, version, version_text,
-                     found ? "" : ". Until then, no other checks can run on that node");
-    return found;
+                     "%s runs %s, but this command is version %s: finish the upgrade",
+                     p->node->name, p->own->version, version_text);
 }
 
 static void look_at_disk(const struct patient *p)
@@ -95,25 +90,13 @@ static void look_at_server(const struct patient *p)
                      service ? "service" : "database", p->node->name, sum_us / votes / 1000);
 }
 
-/* For a released participant, only the coordinators' totals since their start are available. */
 static void look_at_syncs(const struct patient *p)
 {
-    uint64_t votes = 0, sum_us = 0;
-    EACH_NODE (node, p->state) {
-        const struct node_row *row = node_row_of(&node->votes, p->node->id);
-        if (node->role != ROLE_COORDINATOR || row == NULL)
-            continue;
-        votes += row->votes.count;
-        sum_us += row->votes.sync_us;
-    }
-    if (p->node->database.dialect != SQL_NONE) { /* Their figure includes its server's time. */
-        votes = p->own->own_votes;
-        sum_us = p->own->own_votes_sync_us;
+    const bool has_server = p->node->database.dialect != SQL_NONE;
+    const uint64_t votes = has_server ? p->own->own_votes : p->own->recent_votes;
+    const uint64_t sum_us = has_server ? p->own->own_votes_sync_us : p->own->recent_votes_sync_us;
+    if (has_server)
         look_at_server(p);
-    } else if (p->own->has.recent_votes) {
-        votes = p->own->recent_votes;
-        sum_us = p->own->recent_votes_sync_us;
-    }
     if (votes >= SYNCS_COUNTED && sum_us / votes >= SYNC_SLOW_US)
         findings_add(p->all, false, "syncs",
                      "%s takes %" PRIu64
@@ -188,9 +171,8 @@ static bool is_reported_as_cut(const struct patient *p, node_id other)
 static void look_at_peers(const struct patient *p)
 {
     const struct cluster *c = p->cluster;
-    uint32_t patience_ms = c->lease_ms != 0 && c->lease_ms < c->in_doubt_timeout_ms
-                               ? c->lease_ms
-                               : c->in_doubt_timeout_ms;
+    uint32_t patience_ms =
+        c->lease_ms < c->in_doubt_timeout_ms ? c->lease_ms : c->in_doubt_timeout_ms;
     int differing = 0;
     int64_t off_ms = 0;
     for (int i = 0; i < c->nodes; i++) {
@@ -228,11 +210,6 @@ static void look_at_peers(const struct patient *p)
 static void look_at_layout(json_t *all, const struct cluster *c)
 {
     int in[DATACENTERS_MAX] = {0};
-    if (c->lease_ms == 0)
-        findings_add(all, false, "layout",
-                     "without 'lease', a failed replica blocks writes and no node can be replaced "
-                     "online: write 'lease: 1200ms' under 'times' in the cluster file, and restart "
-                     "the nodes with it one at a time, starting with the coordinators");
     if (c->coordinators == 1) {
         findings_add(all, false, "layout",
                      "nothing can commit while the only coordinator is down: add two more with "
@@ -251,9 +228,9 @@ static void look_at_layout(json_t *all, const struct cluster *c)
                 c->datacenter[node->datacenter]);
 }
 
-static bool lacks_standby(const struct cluster_state *state, const struct database_state *d)
+static bool lacks_standby(const struct cluster_state *, const struct database_state *d)
 {
-    return d->standbys == 0 && state->view->cluster->lease_ms != 0;
+    return d->standbys == 0;
 }
 
 /* The participant with the database's name is presumably the nearest to its server. */
@@ -333,8 +310,9 @@ void findings_of_nodes(json_t *all, const struct cluster_state *state,
     for (int i = 0; i < cluster->nodes; i++) {
         const struct patient p = {all,      cluster,           state,
                                   reported, &cluster->node[i], &state->node[i]};
-        if (!p.own->answered || !look_at_version(&p))
+        if (!p.own->answered)
             continue;
+        look_at_version(&p);
         look_at_disk(&p);
         look_at_syncs(&p);
         look_at_file_system(&p);

@@ -117,9 +117,6 @@ static void put_response(struct writer *w, const struct view *view, const struct
         writer_format(w, link ? " Assent sends the affected clients to a coordinator that reaches "
                                 "both ends."
                               : " Assent sends clients to another coordinator.");
-    if (it->stops_blocks)
-        writer_format(w,
-                      " Atomic blocks may not get around this link until all nodes are upgraded.");
     if (it->avoids)
         writer_format(w, link ? " Votes go to acceptors that avoid this link."
                               : " Votes go to the other coordinators.");

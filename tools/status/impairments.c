@@ -30,7 +30,6 @@ struct witness {
 struct diagnosis {
     const struct view *view;
     struct node_set answered;
-    bool lacks_relays;       /* A node that has answered cannot relay requests. */
     struct node_set no_room; /* the nodes that say themselves that their disk is full */
     struct witness witness[COORDINATORS_MAX]; /* the coordinators that answered and report health */
     int witnesses, quorum;
@@ -82,11 +81,8 @@ static void read_reports(struct diagnosis *d, const struct cluster_state *state)
 {
     EACH_NODE (node, state) {
         node_set_put(&d->answered, node->id, node->answered);
-        d->lacks_relays |= node->answered && (node->features & UNDERSTANDS_RELAYS) == 0;
         node_set_put(&d->no_room, node->id, node->disk_full != 0);
-        /* Releases without this counter do not report health, so their silence proves nothing. */
-        if (node->role != ROLE_COORDINATOR || d->witnesses == COORDINATORS_MAX ||
-            !node->has.detours)
+        if (node->role != ROLE_COORDINATOR || d->witnesses == COORDINATORS_MAX || !node->answered)
             continue;
         EACH_ROW (row, &node->no_acceptor)
             node_set_add(&d->detoured, row->id);
@@ -231,8 +227,6 @@ static void diagnose_link(struct diagnosis *d, const struct witness *w,
     node_set_add(&link->ends, node->id);
     link->avoids |= node->role == ROLE_COORDINATOR;
     link->redirects |= node->role == ROLE_PARTICIPANT;
-    link->stops_blocks |=
-        cause == IMPAIRMENT_CUT_LINK && cluster_has_database(node) && d->lacks_relays;
 }
 
 /* ---- what the cluster has done ---- */
@@ -335,8 +329,6 @@ static void find_response(const struct diagnosis *d, struct impairment *it)
 struct impairments impairments_find(const struct cluster_state *state)
 {
     const struct cluster *c = state->view->cluster;
-    if (c->lease_ms == 0) /* Without leases, the coordinators observe nothing. */
-        return (struct impairments){0};
     struct diagnosis *d = xcalloc(1, sizeof *d);
     d->view = state->view;
     d->quorum = c->coordinators / 2 + 1;

@@ -35,7 +35,6 @@ struct impairment {
     struct node_set ends; /* all nodes that are directly affected */
     uint64_t ms;          /* how long a failure has lasted, or the latest delay of a slow node */
     bool redirects;       /* Coordinators send clients to another coordinator. */
-    bool stops_blocks;    /* An end has a database, and some node is too old to relay requests. */
     bool avoids;          /* Votes go to other acceptors. */
     struct {
         int prefixes;

@@ -3,7 +3,7 @@
 #include "clients/c/admin.h"
 #include "lib/protocol/hlc.h"
 #include "lib/protocol/map_history.h"
-#include "lib/protocol/causes/released.h"
+#include "lib/protocol/causes/stored_text.h"
 #include "lib/protocol/sql/candidate.h"
 #include "tools/common/show.h"
 
@@ -62,7 +62,7 @@ static bool lists_only_takeovers(struct bytes text)
     struct bytes line;
     bool any = false;
     while (map_text_next_sentence(&text, &line)) {
-        if (!released_mentions(line, RELEASED_TAKEOVER))
+        if (!stored_mentions(line, STORED_TAKEOVER))
             return false;
         any = true;
     }
@@ -71,7 +71,7 @@ static bool lists_only_takeovers(struct bytes text)
 
 static const char *specific_cause(const struct map_change *c, const char *cause)
 {
-    if (c->cause == MAP_LOST && released_history_line(c->text, NULL) == HISTORY_FULL_DISK)
+    if (c->cause == MAP_LOST && stored_history_line(c->text, NULL) == HISTORY_FULL_DISK)
         return "the disk of a replica was full";
     if (c->cause == MAP_LOST && lists_only_takeovers(c->text))
         return TAKEOVER;

@@ -46,7 +46,6 @@
     X(disk_free_bytes)                                                                             \
     X(disk_full)                                                                                   \
     X(divergent_writes)                                                                            \
-    X(features)                                                                                    \
     X(feed_lag_ms)                                                                                 \
     X(file_of_map)                                                                                 \
     X(file_system)                                                                                 \
@@ -143,6 +142,7 @@
     X(master, ROW_BY_NODE, 1)                                                                      \
     X(no_acceptor, ROW_BY_NODE, 1)                                                                 \
     X(no_donor, ROW_BY_PREFIX, 1)                                                                  \
+    X(outdated, ROW_BY_NAME, 1)                                                                    \
     X(peer, ROW_BY_NODE, 2)                                                                        \
     X(refused_master, ROW_BY_NODE, 1)                                                              \
     X(silent, ROW_BY_NODE, 1)                                                                      \

@@ -17,7 +17,7 @@ bool readiness_has_quorum(const struct cluster_state *state)
     return intact > state->view->cluster->coordinators / 2;
 }
 
-/* Released versions only count their incomplete prefixes, and later ones list a limited number. */
+/* A participant counts all its incomplete prefixes, but lists only a limited number. */
 bool readiness_is_complete(const struct cluster_state *state, node_id node, int placement)
 {
     const struct node_state *own = cluster_state_node(state, node);
@@ -44,9 +44,7 @@ static bool is_heard(const struct cluster_state *state, const struct node_state 
         const struct node_state *c = cluster_state_node(state, cluster->coordinator[i]);
         if (c == node || !c->answered || node_set_has(stopping, c->id))
             continue;
-        /* A release that reports no version does not list its peers either. */
-        if ((c->version != NULL && node_row_of(&c->peer, node->id) == NULL) ||
-            node_row_of(&c->silent, node->id) != NULL ||
+        if (node_row_of(&c->peer, node->id) == NULL || node_row_of(&c->silent, node->id) != NULL ||
             node_row_of(&c->unheard, node->id) != NULL ||
             node_row_of(&c->stalled_disk, node->id) != NULL)
             return false;
@@ -167,14 +165,11 @@ json_t *readiness_of_databases(const struct cluster_state *state)
     return all;
 }
 
-/* Without leases, no replica is ever dropped, so writes need all of them. */
 static int replicas_needed(const struct view *view, int placement)
 {
     const struct map_placement *m = &view->map->placement[placement];
     if (m->majority.active)
         return map_members(m) / 2 + 1;
-    if (view->cluster->lease_ms == 0 && !view->cluster->placement[placement].merge)
-        return m->replicas;
     return m->least > 1 ? m->least : 1;
 }
 

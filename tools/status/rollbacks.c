@@ -70,8 +70,7 @@ static void find_prefixes(const struct cluster_state *a, struct node_rollback *r
             r->minority = &cluster->placement[i];
         if (own != NULL && own->member && is_stuck(a, i))
             r->stuck = &cluster->placement[i];
-        if (own == NULL || !rollback_spoils(&r->rollback, own) ||
-            (cluster->lease_ms > 0 && has_intact_copy(a, i)))
+        if (own == NULL || !rollback_spoils(&r->rollback, own) || has_intact_copy(a, i))
             continue;
         r->prefix[r->prefixes++] = cluster->placement[i].prefix;
         r->lacks_older |= rollback_complete_ms(&r->rollback, p, own) < r->rollback.from_ms;
@@ -83,10 +82,9 @@ static void find_prefixes(const struct cluster_state *a, struct node_rollback *r
 static void say_participant(const struct cluster_state *a, struct node_rollback *r,
                             struct writer *text)
 {
-    const bool leases = a->view->cluster->lease_ms > 0;
     const bool external = r->node->database.dialect != SQL_NONE;
     find_prefixes(a, r);
-    r->needs_operator = r->prefixes > 0 || external || !leases;
+    r->needs_operator = r->prefixes > 0 || external;
     if (r->stuck != NULL)
         writer_format(text,
                       "The takeover of %s may need commits that it has lost: start the other "
@@ -106,13 +104,11 @@ static void say_participant(const struct cluster_state *a, struct node_rollback 
     if (r->prefixes > PREFIXES_NAMED)
         writer_format(text, " and %d more prefixes", r->prefixes - PREFIXES_NAMED);
     if (r->prefixes > 0)
-        writer_format(text, ", because %s. ",
-                      leases ? "no other responding replica has those commits"
-                             : "replicas cannot catch up without 'times.lease'");
+        writer_format(text, ", because no other responding replica has those commits. ");
     if (r->lacks_older)
         writer_format(text, "It came into sync only after the snapshot, so older commits, and even "
                             "all keys, may be missing too. ");
-    if (r->has_others && leases)
+    if (r->has_others)
         writer_format(text, "Other replicas may have more: first start them, and promote a "
                             "follower or standby with 'assent failover'. ");
     if (external)
@@ -127,11 +123,10 @@ static void say_coordinator(const struct cluster_state *a, struct node_rollback 
     int others = 0;
     for (int i = 0; i < cluster->coordinators; i++)
         others += cluster_state_node(a, cluster->coordinator[i])->rolled_back == 0;
-    r->needs_operator = cluster->lease_ms == 0 || others <= cluster->coordinators / 2;
+    r->needs_operator = others <= cluster->coordinators / 2;
     if (r->needs_operator)
-        writer_format(text, "It counts toward no quorum, and %s. ",
-                      cluster->lease_ms == 0 ? "cannot be readmitted without 'times.lease'"
-                                             : "no intact majority is left to readmit it");
+        writer_format(text,
+                      "It counts toward no quorum, and no intact majority is left to readmit it. ");
     else
         writer_format(text,
                       "It counts toward no quorum, and returns automatically when %d intact "

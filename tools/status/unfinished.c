@@ -158,7 +158,6 @@ static bool ask_service(struct search *s, struct place *place)
     return true;
 }
 
-/* Released coordinators refuse this question, so their parts have no names. */
 static struct blob *ask_manifest(assent *db, const struct doubts *open)
 {
     struct writer txids = {0}, manifest = {0};
@@ -268,10 +267,8 @@ static void warn_of_unknown_parts(struct search *s, const struct place *place,
             separator = " or ";
         }
     writer_format(&line, ", and this lists them: %s\n",
-                  place->dialect == SQL_POSTGRESQL
-                      ? "SELECT gid FROM pg_prepared_xacts;"
-                      : "DO GET_LOCK('assent-xa-recover', 1); XA RECOVER; "
-                        "DO RELEASE_LOCK('assent-xa-recover');");
+                  place->dialect == SQL_POSTGRESQL ? "SELECT gid FROM pg_prepared_xacts;"
+                                                   : "XA RECOVER;");
     print_once(s->all, &line);
 }
 

@@ -78,7 +78,7 @@ static bool is_unleased(const struct seen *s, node_id node)
     return unleased;
 }
 
-/* A participant that runs without `lease` in its file is silent, but its keys are not lost. */
+/* A participant with protocol 6 that runs without leases is silent, but its keys are not lost. */
 static bool is_missing(const struct seen *s, node_id node)
 {
     return s->silent_ms[node] != 0 && !(is_reachable(s, node) && is_unleased(s, node));
@@ -176,10 +176,6 @@ static void find_majority(struct seen *s)
             continue;
         put(w, "%s%s", between, view_node_name(s->view, c->coordinator[i]));
         between = " or ";
-    }
-    if (c->lease_ms == 0) {
-        put(w, ". If they are permanently lost, see 'assent help rescue'");
-        return;
     }
     put(w, ". If they are permanently lost, run 'assent cluster recover");
     for (int i = 0; i < c->coordinators; i++)
@@ -484,8 +480,7 @@ static void find_unleased(struct seen *s)
         struct wait *w = add(s);
         w->node = c->node[i].name;
         put(w,
-            "no lost replica is dropped until %s has asked for a lease once: start it with a "
-            "cluster file that sets 'lease'",
+            "no lost replica is dropped until %s has asked for a lease once: start or upgrade it",
             w->node);
     }
 }

@@ -8,8 +8,6 @@
 #define MEMBER_BYTES_MAX 16384u
 #define RECEIPT_OPS      2u
 #define REFUSED_US       60000000u
-/* A participant without UNDERSTANDS_GROUPS orders only this many rows of a transaction. */
-#define OLDER_STATEMENTS_MAX 16u
 
 static const struct cluster_database *database_of(const assent_txn *t, node_id node)
 {
@@ -115,7 +113,7 @@ static void add_key(struct member *m, struct bytes key)
     m->key[m->keys++].hash = hash;
 }
 
-void eligible_describe(const assent_txn *t, const struct roster *roster, struct member *m)
+void eligible_describe(const assent_txn *t, struct member *m)
 {
     m->most = GROUP_MEMBERS_MAX;
     for (const struct txn_op *op = t->op; op < t->op + t->n; op++)
@@ -126,8 +124,6 @@ void eligible_describe(const assent_txn *t, const struct roster *roster, struct 
         m->has_branch |= first->op.kind == OP_BRANCH;
         if (first->op.kind == OP_BRANCH)
             m->most = MIN(m->most, SQL_BRANCHES_MAX / part->n);
-        if (first->placement == NULL && !roster->node[part->node].takes_groups)
-            m->most = MIN(m->most, t->caller_id != NULL ? 1 : OLDER_STATEMENTS_MAX / part->n);
     }
 }
 

@@ -22,7 +22,7 @@ enum alone_reason eligible_obstacle(const assent_txn *t, const struct refused_ta
 /* Remembers the table of this statement of a group. It replaces the oldest entry. */
 void eligible_refuse(struct refused_tables *refused, const assent_txn *group,
                      const struct txn_op *op, uint64_t now_us);
-/* Sets the member's keys, and the size of group that its participants are known to accept. */
-void eligible_describe(const assent_txn *t, const struct roster *roster, struct member *m);
+/* Sets the member's keys, and the size of group that its participants accept. */
+void eligible_describe(const assent_txn *t, struct member *m);
 
 #endif

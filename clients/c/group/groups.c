@@ -278,16 +278,15 @@ static enum alone_reason join(struct groups *all, struct pursuit_call *call,
     c->call = call;
     c->config = config;
     t->group_size = 1;
-    eligible_describe(t, engine_roster(all->engine), &c->member);
+    eligible_describe(t, &c->member);
     write_route(t, &route);
-    const enum alone_reason reason = c->member.most < 2 ? ALONE_VERSION
+    const enum alone_reason reason = c->member.most < 2 ? ALONE_SIZE
                                      : combiner_add(&all->combiner, &c->member, writer_view(&route))
                                          ? ALONE_REASONS
                                          : ALONE_SHARED_KEY;
     writer_free(&route);
     if (reason != ALONE_REASONS)
         free(c);
-    engine_dial_some(all->engine, &t->participants, t->databases); /* This shows their versions. */
     schedule(all);
     return reason;
 }

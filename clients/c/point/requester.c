@@ -65,7 +65,7 @@ static void fail(struct requester *r, size_t i, assent_status status, const char
     if (r->step == POINT_POLL && status == ASSENT_NO_POINT)
         return; /* is_drained() has named the transaction for which the hold was waiting. */
     r->culprit = i;
-    snprintf(r->why, sizeof r->why, "%s", status == ASSENT_MALFORMED ? POINT_UNSUPPORTED : why);
+    snprintf(r->why, sizeof r->why, "%s", why);
 }
 
 static void replace(struct blob **place, struct bytes value)

@@ -13,7 +13,7 @@ static uint64_t relaying_coordinators(const struct roster *r)
     uint64_t mask = 0;
     for (int n = 0; n < r->coordinators; n++) {
         const struct roster_node *node = &r->node[r->coordinator[n]];
-        mask |= (uint64_t)(node->relays && !node->silent) << n;
+        mask |= (uint64_t)(node->up && !node->silent) << n;
     }
     return mask;
 }

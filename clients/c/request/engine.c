@@ -499,13 +499,11 @@ static void engine_up(void *arg, const struct peer *peer)
     struct engine *e = arg;
     struct roster_node *node = &e->roster.node[peer->node];
     /* A new cluster file may have been announced while the connection was down. */
-    if (node->failing && peer->role == ROLE_COORDINATOR && cluster_of(e)->lease_ms > 0)
+    if (node->failing && peer->role == ROLE_COORDINATOR)
         ask_map_of(e, peer->node);
     node->up = true;
     node->failing = false;
     node->incarnation = peer->incarnation;
-    node->takes_groups = (peer->understands & UNDERSTANDS_GROUPS) != 0;
-    node->relays = (peer->understands & UNDERSTANDS_RELAYS) != 0;
     node->via = 0;
     free(e->why[peer->node]);
     e->why[peer->node] = NULL;
@@ -514,8 +512,7 @@ static void engine_up(void *arg, const struct peer *peer)
 
 static void engine_lost(struct engine *e, node_id node, enum connect_cause cause, const char *why)
 {
-    e->roster.node[node].up = e->roster.node[node].takes_groups = e->roster.node[node].relays =
-        false;
+    e->roster.node[node].up = false;
     e->roster.node[node].failing = true;
     e->roster.node[node].cause = cause;
     free(e->why[node]);
@@ -607,8 +604,7 @@ static struct call *call_answered(struct engine *e, const struct msg *m)
         id = m->watch_result.request;
         break;
     case MSG_STATUS_RESULT:
-        id = m->status_result.request &
-             ~(FIGURES_WANTED | LINKS_WANTED | INSPECTION_WANTED | OVERLOAD_REPORT_BITS);
+        id = m->status_result.request;
         kind = CALL_NODES;
         break;
     case MSG_DOUBTS:
@@ -698,7 +694,7 @@ struct engine *engine_new(uv_loop_t *loop, const struct engine_config *config)
         .self = {.role = ROLE_CLIENT,
                  .epoch = cluster->epoch,
                  .set_hash = cluster->set_hash,
-                 .understands = UNDERSTANDS_ALL},
+                 .protocol = PROTOCOL_NUMBER},
     };
     snprintf(transport.self.name, sizeof transport.self.name, "%s", config->client);
     struct transport_handlers handlers = {
@@ -815,13 +811,13 @@ void engine_start_question(struct engine *e, struct nodes_call *c,
 {
     request_add(e, &c->request, &c->call);
     nodes_init(&c->nodes, cluster_of(e), c->request.id);
-    c->nodes.parts |= c->inspects ? INSPECTION_WANTED : 0;
+    c->nodes.options.inspection = c->inspects;
     if (question != NULL)
-        c->nodes.request |= overload_report(question->report);
+        c->nodes.options.refusal = question->report;
     if (question != NULL && question->type == MSG_STATUS && question->only != 0)
         nodes_ask_one(&c->nodes, question);
     else if (question != NULL && question->type == MSG_STATUS)
-        nodes_ask_map(&c->nodes, question->any);
+        nodes_ask_map(&c->nodes, question);
     else if (question != NULL)
         nodes_ask(&c->nodes, question);
     call_start(e, &c->call, CALL_NODES);

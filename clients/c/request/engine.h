@@ -76,7 +76,7 @@ struct nodes_call {
     struct nodes nodes;
     uint64_t deadline_us;
     struct call_request request;
-    bool inspects; /* The caller sets it. See INSPECTION_WANTED. */
+    bool inspects; /* The caller sets it. See struct status_options. */
 };
 
 struct engine;

@@ -46,7 +46,7 @@ void nodes_init(struct nodes *s, const struct cluster *cluster, uint64_t request
 {
     size_t n = (size_t)cluster->nodes;
     *s = (struct nodes){
-        .request = request, .cluster = cluster, .n = n, .left = n, .parts = FIGURES_WANTED};
+        .request = request, .cluster = cluster, .n = n, .left = n, .options.figures = true};
     s->size = s->used = n * (sizeof *s->node + sizeof(struct node_extra));
     s->node = xcalloc(1, s->size);
     s->settled = xcalloc(n, sizeof *s->settled);
@@ -73,16 +73,19 @@ void nodes_ask(struct nodes *s, const struct nodes_question *question)
 void nodes_ask_one(struct nodes *s, const struct nodes_question *question)
 {
     s->only = question->only;
-    s->parts = question->links ? LINKS_WANTED : FIGURES_WANTED;
+    s->options.links = question->links;
+    s->options.figures = !question->links;
+    s->options.inspection = false;
     for (size_t i = 0; i < s->n; i++) {
         s->settled[i] = s->cluster->node[i].id != s->only;
         s->left -= s->settled[i];
     }
 }
 
-void nodes_ask_map(struct nodes *s, bool any)
+void nodes_ask_map(struct nodes *s, const struct nodes_question *question)
 {
-    s->wanted = any ? 1 : s->cluster->coordinators / 2 + 1;
+    s->question.body = blob_ref(question->body);
+    s->wanted = question->any ? 1 : s->cluster->coordinators / 2 + 1;
     for (size_t i = 0; i < s->n; i++) {
         s->settled[i] = s->cluster->node[i].role != ROLE_COORDINATOR;
         s->left -= s->settled[i];
@@ -164,7 +167,7 @@ struct msg *nodes_message(const struct nodes *s)
 {
     struct msg *m = msg_new(s->answer == NULL ? MSG_STATUS : s->question.type, NULL);
     if (s->answer == NULL)
-        m->status.request = s->request | s->parts;
+        m->status = (struct msg_status){s->request, s->options, blob_ref(s->question.body)};
     else
         m->doubt_ask = (struct msg_doubt_ask){s->request, blob_ref(s->question.body)};
     return m;
@@ -204,10 +207,7 @@ void nodes_step(struct nodes *s, const struct call_event *e, const struct explai
             settle(s, i, e->roster, explain_node(x, e->node));
         break;
     case CALL_EVENT_UNSENT:
-        settle(s, i, e->roster,
-               s->answer != NULL && e->status == ASSENT_UNREACHABLE
-                   ? "its version of Assent does not support this request: upgrade it"
-                   : assent_status_text(e->status));
+        settle(s, i, e->roster, assent_status_text(e->status));
         break;
     case CALL_EVENT_RESULT:
         if (e->result->type == MSG_STATUS_RESULT)

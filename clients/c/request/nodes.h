@@ -18,7 +18,7 @@ struct nodes {
     size_t size, used; /* bytes at `node` */
     int wanted;        /* so many more answers end it; 0: it waits for all */
     node_id only;      /* The one node whose status is asked for, or 0. */
-    uint64_t parts;    /* FIGURES_WANTED and its siblings */
+    struct status_options options;
     struct nodes_question question;
     struct node_answer *answer; /* to that; owned like `node`. NULL: STATUS is asked */
 };
@@ -35,7 +35,7 @@ void nodes_free(struct nodes *s);
 void nodes_ask(struct nodes *s, const struct nodes_question *question);
 /* After nodes_init(): only coordinators are asked, who tell their map with the answer, and only
  * until F+1 have. */
-void nodes_ask_map(struct nodes *s, bool any);
+void nodes_ask_map(struct nodes *s, const struct nodes_question *question);
 /* Asks only question->only for its status. */
 void nodes_ask_one(struct nodes *s, const struct nodes_question *question);
 /* Returns the request as a new message. */

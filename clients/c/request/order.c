@@ -13,13 +13,18 @@ static const struct sm_state order_states[] = {
     [ORDER_ASKED] = {"asked", SM_TO(ORDER_ASKED) | SM_TO(ORDER_WAITING) | SM_TO(ORDER_DONE)},
     [ORDER_DONE] = {"done", 0},
 };
-static const struct sm_table order_table = {"order", 3, order_states};
+
+static void order_invariant(const void *machine, int)
+{
+    const struct order *o = machine;
+    INVARIANT(ASKED, o->state != ORDER_ASKED || (o->asked != 0 && o->sent > 0));
+}
+
+static const struct sm_table order_table = {"order", 3, order_states, order_invariant};
 
 static void order_move(struct order *o, enum order_state to)
 {
-    int state = (int)o->state;
-    sm_move(&order_table, &state, (int)to, NULL);
-    o->state = to;
+    sm_move(&order_table, o, &o->state, to, NULL);
 }
 
 void order_init(struct order *o, const struct order_config *config)

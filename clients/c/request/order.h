@@ -10,7 +10,7 @@
 
 #include "clients/c/request/pursuit.h"
 
-enum order_state { ORDER_WAITING, ORDER_ASKED, ORDER_DONE };
+enum order_state : int { ORDER_WAITING, ORDER_ASKED, ORDER_DONE };
 
 struct order_config {
     uint64_t request;

@@ -148,14 +148,11 @@ void outcome_judge(struct engine *e, struct pursuit_call *c)
                                       .decision = c->call.status,
                                       .commit_ts = c->pursuit.commit_ts,
                                       .losses = &j->losses};
-    j->awaited = 1;
-    if (engine_view(e)->cluster->lease_ms != 0) { /* Otherwise no loss can be recorded. */
-        j->awaited++;
-        j->history.call = (struct call){.finished = on_history, .arg = j};
-        engine_start_order(
-            e, &j->history,
-            &(struct order_config){.deadline_us = config->deadline_us, .complete = true});
-    }
+    j->awaited = 2; /* This function and the history each hold the answer back. */
+    j->history.call = (struct call){.finished = on_history, .arg = j};
+    engine_start_order(
+        e, &j->history,
+        &(struct order_config){.deadline_us = config->deadline_us, .complete = true});
     const struct cluster_node *only =
         cluster_node(engine_view(e)->cluster, txid_route(&config->head.txid));
     if (only != NULL && only->database.dialect != SQL_NONE)

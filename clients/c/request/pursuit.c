@@ -40,13 +40,20 @@ static const struct sm_state pursuit_states[] = {
     [PURSUIT_COMMITTED] = {"committed", SM_TO(PURSUIT_DONE)},
     [PURSUIT_DONE] = {"done", 0},
 };
-static const struct sm_table pursuit_table = {"pursuit", 5, pursuit_states};
+
+/* A COMMIT that may have left has one home, and is never sent to another one. */
+static void pursuit_invariant(const void *machine, int)
+{
+    const struct pursuit *s = machine;
+    INVARIANT(C4, s->state != PURSUIT_START || !s->may_have_left);
+    INVARIANT(C4, s->state != PURSUIT_SENT || (s->may_have_left && s->config.head.home.node != 0));
+}
+
+static const struct sm_table pursuit_table = {"pursuit", 5, pursuit_states, pursuit_invariant};
 
 static void pursuit_move(struct pursuit *s, enum pursuit_state to)
 {
-    int state = (int)s->state;
-    sm_move(&pursuit_table, &state, (int)to, NULL);
-    s->state = to;
+    sm_move(&pursuit_table, s, &s->state, to, NULL);
 }
 
 void pursuit_init(struct pursuit *s, const struct pursuit_config *config)

@@ -28,7 +28,13 @@
 #include "lib/protocol/msg.h"
 #include "lib/base/prng.h"
 
-enum pursuit_state { PURSUIT_START, PURSUIT_SENT, PURSUIT_ASKING, PURSUIT_COMMITTED, PURSUIT_DONE };
+enum pursuit_state : int {
+    PURSUIT_START,
+    PURSUIT_SENT,
+    PURSUIT_ASKING,
+    PURSUIT_COMMITTED,
+    PURSUIT_DONE
+};
 
 struct pursuit_config {
     struct tx_head head; /* the home is the pursuit's to set; of a question: unknown, node 0 */

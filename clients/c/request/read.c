@@ -22,13 +22,20 @@ static const struct sm_state read_states[] = {
     [READ_ASKED] = {"asked", SM_TO(READ_WAITING) | SM_TO(READ_ASKED) | SM_TO(READ_DONE)},
     [READ_DONE] = {"done", 0},
 };
-static const struct sm_table read_table = {"read", 3, read_states};
+
+static void read_invariant(const void *machine, int)
+{
+    const struct read *r = machine;
+    INVARIANT(ASKED,
+              r->state != READ_ASKED || (r->current >= 0 && r->current < r->config.replicas &&
+                                         (r->tried >> r->current & 1) != 0));
+}
+
+static const struct sm_table read_table = {"read", 3, read_states, read_invariant};
 
 static void read_move(struct read *r, enum read_state to)
 {
-    int state = (int)r->state;
-    sm_move(&read_table, &state, (int)to, NULL);
-    r->state = to;
+    sm_move(&read_table, r, &r->state, to, NULL);
     r->ask_map_us = UINT64_MAX;
 }
 

@@ -29,7 +29,7 @@ struct read_watch {
     const struct assent_list *begun; /* the keys that the cursor counts; borrowed */
 };
 
-enum read_state { READ_WAITING, READ_ASKED, READ_DONE };
+enum read_state : int { READ_WAITING, READ_ASKED, READ_DONE };
 
 struct read_config {
     uint64_t request;

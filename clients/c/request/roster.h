@@ -13,8 +13,6 @@ struct roster_node {
     bool up;
     bool silent;              /* up, but not heard for PEER_AWAY_MS */
     bool failing;             /* the last connection ended or failed, and none has come up since */
-    bool takes_groups;        /* It is up, and has UNDERSTANDS_GROUPS. */
-    bool relays;              /* It is up, and has UNDERSTANDS_RELAYS. */
     node_id via;              /* The coordinator that last relayed its answer, or 0. */
     enum connect_cause cause; /* Why the last connection failed. */
     uint32_t incarnation;     /* while up */

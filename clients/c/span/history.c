@@ -24,7 +24,7 @@ bool history_may_exist(const assent *db, const struct read_config *config)
 {
     const struct cluster *cluster = handle_view(db)->cluster;
     const hlc_ts ts = config->watch.on ? config->watch.since : config->at;
-    return cluster->lease_ms > 0 && config->where[0] == '\0' && !config->merge &&
+    return config->where[0] == '\0' && !config->merge &&
            hlc_to_ms(ts) + cluster->retention_ms > clock_cluster_ms(&db->clock);
 }
 

@@ -48,7 +48,6 @@ struct health_peer {
 struct health {
     struct health_node node[NODES_MAX + 1];
     struct health_peer peer[COORDINATORS_MAX]; /* by index; the own entry has only a report */
-    struct node_set outdated;                  /* the nodes whose version does not take HEALTH */
     node_id last_participant;                  /* the highest id */
     bool troubled;                             /* the own report is not empty */
     bool late_acceptors;                       /* it lists a coordinator */
@@ -97,8 +96,7 @@ void health_forget_peers(struct coordinator *c);
 void health_message(struct coordinator *c, const struct event *e);
 /* Updates and sends the own report, and acts on it. Call it at every tick of the map's timer. */
 void health_tick(struct coordinator *c);
-/* Whether the coordinators exchange reports: leases are on, and none that is connected runs an
- * older version. Otherwise each coordinator acts on its own observations. */
+/* Returns whether this coordinator exchanges reports with the others, as each member does. */
 bool health_is_shared(const struct coordinator *c);
 /* The report of the coordinator with this index, or NULL if this one does not hear it. */
 const struct health_report *health_report_of(const struct coordinator *c, int coordinator);

@@ -116,9 +116,7 @@ static void assess_coordinators(const struct coordinator *c, struct health_repor
         const struct health_node *n = &c->health.node[node];
         bool other = i != c->self_index;
         uint64_t quiet_us = other ? c->now_us - answered_us(c, i, c->now_us) : 0;
-        if (other && c->up[node] != 0 && node_set_has(&c->health.outdated, node))
-            node_set_put(&report->unheard, node, c->silent[i]); /* It sends no reports. */
-        else if (other && (c->up[node] == 0 || quiet_us >= UNHEARD_US))
+        if (other && (c->up[node] == 0 || quiet_us >= UNHEARD_US))
             node_set_add(&report->unheard, node);
         else if (quiet_us >= LEASE_ASK_US + health_late_us(c) || was_just_late(n, c->now_us) ||
                  is_slow(n, c->now_us))
@@ -225,14 +223,14 @@ struct node_trouble coordinator_trouble(const struct coordinator *c, node_id nod
     const struct health_node *n = &c->health.node[node];
     int i = coordinator_index(c, node);
     bool failure = n->last.kind == TROUBLE_STALLED_DISK || n->last.kind == TROUBLE_UNANSWERED;
-    if (c->config.lease_ms == 0 || !c->member)
+    if (!c->member)
         return (struct node_trouble){0};
     if (failure && was_just_late(n, now_us))
         return n->last;
     uint64_t heard_us = i < 0                ? c->maps.heard_us[node]
                         : i == c->self_index ? now_us
                                              : answered_us(c, i, now_us);
-    if (now_us - heard_us >= LEASE_LOST_US && (i < 0 || !node_set_has(&c->health.outdated, node)))
+    if (now_us - heard_us >= LEASE_LOST_US)
         return (struct node_trouble){TROUBLE_UNHEARD, elapsed_us(heard_us, now_us) / 1000};
     return is_slow(n, now_us) && !failure ? n->last : (struct node_trouble){0};
 }

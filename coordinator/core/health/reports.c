@@ -9,7 +9,6 @@
 void health_peer_up(struct coordinator *c, const struct event_peer *peer)
 {
     int i = coordinator_index(c, peer->node);
-    node_set_put(&c->health.outdated, peer->node, (peer->understands & UNDERSTANDS_HEALTH) == 0);
     c->health.node[peer->node].waives = false;
     if (i >= 0) { /* After a restart, the peer has another clock. */
         c->health.peer[i].received_us = 0;
@@ -29,12 +28,7 @@ bool health_is_shared(const struct coordinator *c)
 {
     if (MUTANT(HEALTH_NOT_SHARED))
         return false;
-    for (int i = 0; i < c->config.coordinators; i++) {
-        node_id node = c->config.coordinator[i];
-        if (c->up[node] != 0 && node_set_has(&c->health.outdated, node))
-            return false;
-    }
-    return c->config.lease_ms > 0 && c->member;
+    return c->member;
 }
 
 /* ---- the exchange ---- */
@@ -77,7 +71,7 @@ void health_tick(struct coordinator *c)
     if (health_assess(c) || c->now_us - c->health.reported_us >= c->health.period_us) {
         for (int i = 0; i < c->config.coordinators; i++) {
             node_id node = c->config.coordinator[i];
-            if (i != c->self_index && c->up[node] != 0 && !node_set_has(&c->health.outdated, node))
+            if (i != c->self_index && c->up[node] != 0)
                 send_report(c, i);
         }
         c->health.reported_us = c->now_us;
@@ -122,8 +116,6 @@ static void take_report(struct coordinator *c, int from, const struct msg_health
 void health_message(struct coordinator *c, const struct event *e)
 {
     int from = coordinator_index(c, e->from.node);
-    if (c->config.lease_ms == 0)
-        return;
     if (from >= 0)
         take_report(c, from, &e->msg->health);
     else if (c->is_participant[e->from.node])

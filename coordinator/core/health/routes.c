@@ -194,7 +194,7 @@ void routes_tell_acceptors(struct coordinator *c, node_id participant)
     struct node_set late = {0};
     if (MUTANT(LATE_ACCEPTORS_NOT_AVOIDED))
         return;
-    if (c->now_us - n->told_us < TELL_US || node_set_has(&c->health.outdated, participant))
+    if (c->now_us - n->told_us < TELL_US)
         return;
     n->told_us = c->now_us;
     for (int i = 0; i < c->config.coordinators; i++)
@@ -221,8 +221,7 @@ void routes_ask_votes(struct coordinator *c, struct txn *t)
         return;
     for (int i = 0; i < t->participants.n; i++) {
         node_id node = t->participants.id[i];
-        if (__builtin_popcountll(t->lead->part[i].acceptors) >= quorum(c) ||
-            node_set_has(&c->health.outdated, node))
+        if (__builtin_popcountll(t->lead->part[i].acceptors) >= quorum(c))
             continue;
         coordinator_send(c, node, msg_new(MSG_VOTE_ASK, &t->head));
         c->stats.votes_asked++;

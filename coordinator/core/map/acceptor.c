@@ -117,6 +117,7 @@ static void promise(struct coordinator *c)
     struct maps *s = &c->maps;
     const struct map_ask *ask = &s->asked->ask;
     node_id from = s->asked->from;
+    INVARIANT(V2, s->asked->lookups == 0);
     s->promised = ask->ballot;
     s->promised_number = ask->number;
     s->promised_us = c->now_us;

@@ -259,7 +259,7 @@ void drive_tick(struct coordinator *c)
             back_off(c);
         return;
     }
-    const struct node_set missing = leases_missing(c);
+    const struct node_set missing = coordinator_unleased(c);
     struct map *want =
         s->adopting != NULL || !node_set_empty(&missing) ? NULL : wanted_map(c, &close, &evicts);
     if (want == NULL && promise_is_abandoned(c)) {
@@ -600,6 +600,9 @@ static struct map *build(struct coordinator *c)
 {
     struct drive *d = &c->maps.drive;
     uint32_t n;
+    INVARIANT(V1, d->found == NULL);
+    INVARIANT(V4, __builtin_popcountll(d->promised) == d->needed && d->needed > c->f);
+    INVARIANT(V5, c->now_us >= d->leases_end_us);
     struct map_listed *entries = list_all(c, &n);
     keep_members_if_needed(c, entries, n);
     struct map *m = map_copy(d->want);

@@ -8,8 +8,7 @@
 
 void founding_start(struct coordinator *c)
 {
-    c->maps.is_new =
-        c->config.awaits_first_maps && c->config.lease_ms > 0 && c->maps.map == c->maps.first;
+    c->maps.is_new = c->maps.map == c->maps.first;
     c->maps.arrival_us = c->now_us;
 }
 

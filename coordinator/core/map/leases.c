@@ -50,7 +50,7 @@ bool leases_any_lost(const struct coordinator *c, const struct node_set *nodes)
 uint64_t coordinator_silent_us(const struct coordinator *c, node_id participant, uint64_t now_us)
 {
     uint64_t silent_us = now_us - c->maps.heard_us[participant];
-    return c->config.lease_ms > 0 && silent_us >= LEASE_LOST_US ? silent_us : 0;
+    return silent_us >= LEASE_LOST_US ? silent_us : 0;
 }
 
 bool coordinator_hears_no_room(const struct coordinator *c, node_id participant)
@@ -93,9 +93,10 @@ struct copied leases_copied(const struct coordinator *c, node_id node, int place
     return found == NULL ? none : *found;
 }
 
-/* One that was started without leases would go on answering when it is dropped. Who has once asked
- * for one never does without; after the first change of the map all have. */
-struct node_set leases_missing(const struct coordinator *c)
+/* A participant with protocol 6 can run without leases, and would continue to answer after it was
+ * dropped. One that has asked for a lease never runs without one again, and all have asked before
+ * the map first changes. */
+struct node_set coordinator_unleased(const struct coordinator *c)
 {
     const struct maps *s = &c->maps;
     struct node_set missing = {0};
@@ -105,14 +106,9 @@ struct node_set leases_missing(const struct coordinator *c)
     return missing;
 }
 
-struct node_set coordinator_unleased(const struct coordinator *c)
-{
-    return c->config.lease_ms > 0 ? leases_missing(c) : (struct node_set){0};
-}
-
 static void note_leased(struct coordinator *c)
 {
-    const struct node_set missing = leases_missing(c);
+    const struct node_set missing = coordinator_unleased(c);
     if (c->maps.leased || !node_set_empty(&missing))
         return;
     c->maps.leased = true;
@@ -157,7 +153,7 @@ static struct effect *cover(struct coordinator *c, hlc_ts ts)
 {
     struct maps *s = &c->maps;
     bool believed = c->f == 0 || clocks_passed(&c->clocks) != 0;
-    if (ts <= s->ceiling || c->config.lease_ms == 0)
+    if (ts <= s->ceiling)
         return NULL;
     if (s->ceilings++ == 0)
         s->ceiling_durable = s->ceiling;
@@ -211,6 +207,7 @@ void leases_ceiling_stored(struct coordinator *c)
 
 static void grant(struct coordinator *c, node_id node)
 {
+    INVARIANT(V5, !node_set_has(&c->maps.frozen, node));
     uint64_t until_us = c->now_us + c->config.lease_ms * UINT64_C(1000);
     if (c->maps.granted_us[node] < until_us) /* an earlier one may be longer */
         c->maps.granted_us[node] = until_us;
@@ -247,8 +244,6 @@ void leases_ask(struct coordinator *c, const struct event *e)
     s->has_map[node] = ask->map;
     take_copies(&s->copies[node], ask->copies);
     node_set_put(&s->no_room, node, s->copies[node].n > 0 && s->copies[node].of[0].no_room);
-    if (c->config.lease_ms == 0)
-        return;
     note_leased(c);
     bool on_its_way = ask->map + 1 == s->map->number && c->now_us < s->spreads_until_us;
     if (ask->map < s->map->number && !on_its_way)
@@ -279,7 +274,7 @@ static bool may_renew(const struct coordinator *c, node_id node, uint32_t map)
 void leases_roll(struct coordinator *c, const struct event *e)
 {
     const struct msg_roll *roll = &e->msg->roll;
-    if (c->config.lease_ms == 0 || roll->lease.map != c->maps.map->number)
+    if (roll->lease.map != c->maps.map->number)
         return;
     struct msg *m = msg_new(MSG_ROLL_LEASES, NULL);
     m->roll.lease = roll->lease;

@@ -90,7 +90,7 @@ static void write_anew(struct coordinator *c, struct kept_map *k, hlc_ts waterma
  * decide it: this one would not know whether it has never had it, or has forgotten it. */
 void maps_wait_for_others(struct coordinator *c)
 {
-    if (!hears_majority(c) && c->config.lease_ms > 0)
+    if (!hears_majority(c))
         c->maps.thaws_us = c->now_us + THAW_US;
 }
 
@@ -221,22 +221,12 @@ static void get_maps(struct coordinator *c, node_id from)
     coordinator_send(c, from, m);
 }
 
-void maps_peer_up(struct coordinator *c, node_id node, uint32_t understands)
+void maps_peer_up(struct coordinator *c, node_id node)
 {
     struct maps *s = &c->maps;
     if (coordinator_index(c, node) >= 0) /* It may be a successor, and will send its map. */
         s->has_map[node] = 0;
-    node_set_put(&s->outdated, node, (understands & UNDERSTANDS_MAPS) == 0);
-    node_set_put(&s->unfollowing, node, (understands & UNDERSTANDS_FOLLOWERS) == 0);
-    node_set_put(&s->unmastering, node, (understands & UNDERSTANDS_NEW_MASTERS) == 0);
-    node_set_put(&s->lack_calls, node, (understands & UNDERSTANDS_CALL_RIGHTS) == 0);
-    node_set_put(&s->lack_groups, node, (understands & UNDERSTANDS_GROUPS) == 0);
-    node_set_put(&s->lack_majority, node, (understands & UNDERSTANDS_MAJORITY) == 0);
-    node_set_put(&s->lack_standbys, node, (understands & UNDERSTANDS_STANDBYS) == 0);
-    node_set_put(&s->lack_drains, node, (understands & UNDERSTANDS_DRAINS) == 0);
-    node_set_put(&s->lack_order, node, (understands & UNDERSTANDS_ORDER) == 0);
-    s->candidacy[node] = (struct candidacy){0};
-    node_set_put(&s->knows_deltas, node, (understands & UNDERSTANDS_DELTAS) != 0);
+    s->candidacy[node] = (struct candidacy){};
     if (!TAILQ_EMPTY(&c->maps.kept))
         maps_tell(c, addr_node(node), !c->is_participant[node]);
 }
@@ -384,7 +374,7 @@ static void tell_all(struct coordinator *c, const struct map *before, const stru
     for (node_id node = 1; node <= NODES_MAX; node++) {
         if (c->up[node] == 0 || node == c->config.self)
             continue;
-        if (delta != NULL && c->is_participant[node] && node_set_has(&s->knows_deltas, node))
+        if (delta != NULL && c->is_participant[node])
             effect_send(c->effects, addr_node(node), msg_ref(delta));
         else
             send_map(c, addr_node(node), m, !c->is_participant[node]);
@@ -585,8 +575,7 @@ void maps_start(struct coordinator *c)
         take_list(c, k->map);
     if (!TAILQ_EMPTY(&s->kept))
         carry_out(c);
-    if (c->config.lease_ms > 0)
-        timer_set(&c->timers, &s->timer, c->now_us + TICK_US);
+    timer_set(&c->timers, &s->timer, c->now_us + TICK_US);
 }
 
 /* ---- events ---- */
@@ -637,8 +626,6 @@ void maps_message(struct coordinator *c, const struct event *e)
     struct map_ask ask;
     struct map_promise p;
     struct map *map;
-    if (c->config.lease_ms == 0 && (m->type == MSG_MAP_ASK || m->type == MSG_MAP_PROPOSE))
-        return; /* it keeps no ceiling, and a map must be above all that was accepted */
     switch (m->type) {
     case MSG_LEASE_ASK:
         leases_ask(c, e);

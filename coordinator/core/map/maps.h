@@ -169,16 +169,6 @@ struct maps {
     hlc_ts ceiling_next;
     struct node_set short_of_ceiling; /* who has asked for more than was durable */
 
-    struct node_set outdated;      /* whose build, when they were last met, knew no maps */
-    struct node_set unfollowing;   /* or no followers */
-    struct node_set unmastering;   /* or no new masters */
-    struct node_set lack_majority; /* or no majority prefixes */
-    struct node_set lack_groups;   /* or no setting `combine` */
-    struct node_set lack_calls;    /* or not the rights `call` and `no-call` */
-    struct node_set lack_standbys; /* or no standbys of databases */
-    struct node_set lack_drains;   /* or no setting `drained` */
-    struct node_set lack_order;    /* or no APPLIED and UNCONFIRMED */
-    struct node_set knows_deltas;
     /* Nothing changes in this map while all in `calm_with` are heard; 0: none. */
     uint32_t calm_map;
     struct node_set calm_with;
@@ -204,7 +194,7 @@ bool maps_is_message(enum msg_type type);
 bool maps_is_record(enum record_kind kind);
 void maps_stored(struct coordinator *c, const struct event_stored *s);
 void maps_timer(struct coordinator *c);
-void maps_peer_up(struct coordinator *c, node_id node, uint32_t understands);
+void maps_peer_up(struct coordinator *c, node_id node);
 /* A new map is being decided that closes the transaction: nothing may be accepted or promised for
  * it here, whatever is known of it. */
 bool maps_freeze(const struct coordinator *c, const struct txn *t);
@@ -324,8 +314,6 @@ bool leases_starting(const struct coordinator *c, node_id node);
 /* Starts the delay before the return of each replica that the map in force has just dropped. */
 void leases_map_adopted(struct coordinator *c);
 bool leases_any_lost(const struct coordinator *c, const struct node_set *nodes);
-/* Participants that have not asked for a lease yet, where all must; empty: the map may change. */
-struct node_set leases_missing(const struct coordinator *c);
 /* How long a lease may still last that was granted to one of them. */
 uint64_t leases_left_us(const struct coordinator *c, const struct node_set *nodes);
 /* Nothing at or below ts is committed under a later map. Emits a new ceiling where it is needed. */

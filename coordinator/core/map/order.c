@@ -15,9 +15,9 @@
 #include "lib/protocol/map_history.h"
 
 /* Nodes that one sentence names: with the longest names they fit a detail. */
-#define OUTDATED_NAMED 8
-#define CONNECTING_US  3000000u
-#define NAMES_BYTES    (OUTDATED_NAMED * (NAME_BYTES_MAX + 5) + 24)
+#define NODES_NAMED   8
+#define CONNECTING_US 3000000u
+#define NAMES_BYTES   (NODES_NAMED * (NAME_BYTES_MAX + 5) + 24)
 
 void order_answer(struct coordinator *c, struct addr to, uint64_t request, assent_status status,
                   const char *why)
@@ -106,15 +106,15 @@ static bool say_names(const struct coordinator *c, const struct node_set *nodes,
                       size_t out_size)
 {
     const struct coordinator_files *files = c->config.files;
-    const char *name[OUTDATED_NAMED];
+    const char *name[NODES_NAMED];
     int n = 0;
     size_t len = 0;
     for (node_id node = 1; files != NULL && node <= NODES_MAX; node++) {
         const char *found = node_set_has(nodes, node) ? files->name(files->arg, node) : NULL;
-        if (found != NULL && n++ < OUTDATED_NAMED)
+        if (found != NULL && n++ < NODES_NAMED)
             name[n - 1] = found;
     }
-    int named = n < OUTDATED_NAMED ? n : OUTDATED_NAMED;
+    int named = n < NODES_NAMED ? n : NODES_NAMED;
     for (int i = 0; i < named; i++)
         len += (size_t)snprintf(out + len, out_size - len, "%s%s",
                                 i == 0       ? ""
@@ -128,23 +128,14 @@ static bool say_names(const struct coordinator *c, const struct node_set *nodes,
 
 bool order_is_unready(const struct coordinator *c, char *why, size_t why_size)
 {
-    const struct node_set missing = leases_missing(c);
+    const struct node_set missing = coordinator_unleased(c);
     char names[NAMES_BYTES];
-    if (say_names(c, &c->maps.outdated, names, sizeof names))
-        snprintf(why, why_size,
-                 "upgrade %s first: that version of Assent cannot change the cluster online",
-                 names);
-    else if (c->config.lease_ms == 0 || c->config.files == NULL)
-        snprintf(why, why_size,
-                 "this cluster cannot change online because leases are off: write 'lease: 1200ms' "
-                 "under 'times' in its cluster file, and restart all nodes with that file");
-    else if (say_names(c, &missing, names, sizeof names))
-        snprintf(why, why_size,
-                 "start %s first, with a cluster file that sets 'lease': the cluster can change "
-                 "only after every participant has run with leases",
-                 names);
-    else
+    if (!say_names(c, &missing, names, sizeof names))
         return false;
+    snprintf(why, why_size,
+             "start or upgrade %s first: the cluster can change only after every participant has "
+             "asked for a lease",
+             names);
     return true;
 }
 
@@ -155,17 +146,9 @@ static bool is_connecting(const struct coordinator *c)
     return !node_set_empty(&unleased) && c->now_us - c->maps.started_us < CONNECTING_US;
 }
 
-/* Returns whether the client has not been shown some settings of the active file. */
-static bool is_hidden_from(const struct coordinator *c, const struct event *e, uint32_t feature)
+void order_message(struct coordinator *c, const struct event *e)
 {
-    const struct blob *text = c->maps.map->text;
-    return (e->client_lacks & feature) != 0 && text != NULL &&
-           c->config.files->new_setting != NULL &&
-           c->config.files->new_setting(blob_bytes(text), feature) != NULL;
-}
-
-static void take_order(struct coordinator *c, const struct event *e, const struct msg_map_order *m)
-{
+    const struct msg_map_order *m = &e->msg->map_order;
     char why[DETAIL_BYTES_MAX];
     struct order *o = &c->maps.order;
     const struct map *map = c->maps.map;
@@ -173,23 +156,6 @@ static void take_order(struct coordinator *c, const struct event *e, const struc
         tell_history(c, e->from, m->request);
     } else if (in_force(map, m->text)) { /* the answer was lost, and it is asked again */
         order_answer(c, e->from, m->request, ASSENT_OK, NULL);
-    } else if ((e->client_lacks & UNDERSTANDS_MAJORITY) != 0 && map_has_majority(map)) {
-        order_answer(c, e->from, m->request, ASSENT_CONFIG,
-                     "the cluster has majority prefixes, which this version of the assent command "
-                     "does not know and would convert back: upgrade it, and apply the file again");
-    } else if ((e->client_lacks & UNDERSTANDS_STANDBYS) != 0 && map->candidates > 0 &&
-               !map_text_is_loss(blob_bytes(m->text))) {
-        order_answer(c, e->from, m->request, ASSENT_CONFIG,
-                     "this version of the assent command does not know the standbys of databases, "
-                     "and would remove them: upgrade it");
-    } else if (is_hidden_from(c, e, UNDERSTANDS_CALL_RIGHTS)) {
-        order_answer(c, e->from, m->request, ASSENT_CONFIG,
-                     "this version of the assent command would remove the rights call and no-call: "
-                     "upgrade it");
-    } else if (is_hidden_from(c, e, UNDERSTANDS_DRAINS)) {
-        order_answer(
-            c, e->from, m->request, ASSENT_CONFIG,
-            "this version of the assent command would resume a drained database: upgrade it");
     } else if (order_is_unready(c, why, sizeof why)) {
         order_answer(c, e->from, m->request, is_connecting(c) ? ASSENT_STOPPING : ASSENT_CONFIG,
                      why);
@@ -212,26 +178,6 @@ static void take_order(struct coordinator *c, const struct event *e, const struc
     }
 }
 
-void order_message(struct coordinator *c, const struct event *e)
-{
-    const struct coordinator_files *files = c->config.files;
-    struct msg_map_order m = e->msg->map_order;
-    if ((e->client_lacks & UNDERSTANDS_STANDBYS) != 0 &&
-        m.described == map_roles_changed_at(c->maps.map)) /* See lib/cluster/older.c. */
-        m.described = c->maps.map->described;
-    if (m.text == NULL || (e->client_lacks & UNDERSTANDS_TARGETS) == 0 || files == NULL ||
-        files->adapt == NULL) {
-        take_order(c, e, &m);
-    } else if ((m.text = files->adapt(files->arg, c->maps.map, m.text)) != NULL) {
-        take_order(c, e, &m);
-        blob_unref(m.text);
-    } else {
-        order_answer(c, e->from, m.request, ASSENT_MAP_CHANGED,
-                     "another change is in progress, which this version of the assent command "
-                     "cannot edit: wait until it is complete, or upgrade the command");
-    }
-}
-
 void coordinator_deny_order(struct coordinator *c, const struct event *e, const char *why,
                             struct effects *effects)
 {
@@ -245,50 +191,6 @@ void coordinator_deny_order(struct coordinator *c, const struct event *e, const 
     else
         order_answer(c, e->from, request, ASSENT_DENIED, why);
     c->effects = NULL;
-}
-
-/* Whether a node that is there could not follow this map; `why` says which, and what to do. */
-static bool outdates(const struct coordinator *c, const struct map *m, struct bytes text, char *why,
-                     size_t why_size)
-{
-    const struct coordinator_files *files = c->config.files;
-    char names[NAMES_BYTES];
-    bool follows = false;
-    if (files->has_new_master != NULL && say_names(c, &c->maps.unmastering, names, sizeof names) &&
-        files->has_new_master(m, text)) {
-        snprintf(why, why_size,
-                 "upgrade %s first: with that version of Assent, no master can be added", names);
-        return true;
-    }
-    const struct {
-        uint32_t feature;
-        const struct node_set *lacking;
-    } needs[] = {{UNDERSTANDS_MAJORITY, &c->maps.lack_majority},
-                 {UNDERSTANDS_HEALTH, &c->health.outdated},
-                 {UNDERSTANDS_CALL_RIGHTS, &c->maps.lack_calls},
-                 {UNDERSTANDS_GROUPS, &c->maps.lack_groups},
-                 {UNDERSTANDS_DRAINS, &c->maps.lack_drains},
-                 {UNDERSTANDS_STANDBYS, &c->maps.lack_standbys}};
-    for (size_t i = 0; i < sizeof needs / sizeof needs[0] && files->new_setting != NULL; i++) {
-        const char *setting = say_names(c, needs[i].lacking, names, sizeof names)
-                                  ? files->new_setting(text, needs[i].feature)
-                                  : NULL;
-        if (setting == NULL)
-            continue;
-        snprintf(why, why_size,
-                 "upgrade %s first: the version of Assent that runs there does not know the "
-                 "setting %s",
-                 names, setting);
-        return true;
-    }
-    for (int p = 0; p < m->placements; p++)
-        for (int i = 0; i < m->placement[p].replicas; i++)
-            follows |= m->placement[p].replica[i].follows;
-    if (!follows || !say_names(c, &c->maps.unfollowing, names, sizeof names))
-        return false;
-    snprintf(why, why_size, "upgrade %s first: that version of Assent does not support followers",
-             names);
-    return true;
 }
 
 /* A merged replica counts as copied when its newer part was, which would hide that the older part
@@ -328,8 +230,7 @@ struct map *order_activate(struct coordinator *c, const struct client_name *by, 
     struct map *m = files->plan(files->arg, now, blob_bytes(text), status, why, DETAIL_BYTES_MAX);
     if (m == NULL)
         return NULL;
-    const bool refused = outdates(c, m, blob_bytes(text), why, DETAIL_BYTES_MAX) ||
-                         hides_rollback(c, m, why, DETAIL_BYTES_MAX);
+    const bool refused = hides_rollback(c, m, why, DETAIL_BYTES_MAX);
     *status = refused ? ASSENT_CONFIG : ASSENT_OK;
     if (refused || awaits_report(c, m)) {
         map_free(m);

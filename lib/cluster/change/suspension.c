@@ -3,7 +3,7 @@
 #include "lib/cluster/change/suspension.h"
 
 #include "lib/cluster/draft.h"
-#include "lib/protocol/causes/released.h"
+#include "lib/protocol/causes/stored_text.h"
 
 static void write_ids(struct writer *out, const char *label, const node_id *id, int n)
 {
@@ -14,11 +14,11 @@ static void write_ids(struct writer *out, const char *label, const node_id *id, 
 
 void suspension_write(const struct placement *intended, struct writer *out)
 {
-    writer_format(out, RELEASED_SUSPENSION);
+    writer_format(out, STORED_SUSPENSION);
     for (size_t i = 0; i < intended->prefix.len; i++)
         writer_format(out, "%02x", intended->prefix.data[i]);
-    write_ids(out, RELEASED_MEMBERS, intended->ranked, intended->majority ? intended->replicas : 0);
-    write_ids(out, RELEASED_FOLLOWERS, intended->follower, intended->followers);
+    write_ids(out, STORED_MEMBERS, intended->ranked, intended->majority ? intended->replicas : 0);
+    write_ids(out, STORED_FOLLOWERS, intended->follower, intended->followers);
     writer_u8(out, '\n');
 }
 
@@ -40,8 +40,8 @@ static void restore_majority(struct placement *p, const node_id *id, int n)
 
 void suspension_restore(struct bytes note, struct cluster *draft)
 {
-    struct released_suspension s;
-    if (!released_suspension(note, &s))
+    struct stored_suspension s;
+    if (!stored_suspension(note, &s))
         return;
     struct placement *p = draft_placement(draft, bytes_of(s.prefix, s.prefix_len), false);
     if (p == NULL || p->merge)

@@ -5,7 +5,7 @@
 #include "lib/cluster/draft.h"
 #include "lib/cluster/change/suspension.h"
 #include "lib/cluster/write.h"
-#include "lib/protocol/causes/released.h"
+#include "lib/protocol/causes/stored_text.h"
 #include "lib/wire/armor.h"
 
 #define WORD "assent-target-1:"
@@ -25,7 +25,7 @@ static struct bytes next_line(struct bytes *text)
 
 static bool is_note(struct bytes line)
 {
-    return bytes_has_prefix(line, bytes_of_text(MARK)) || released_is_suspension(line);
+    return bytes_has_prefix(line, bytes_of_text(MARK)) || stored_is_suspension(line);
 }
 
 bool target_is_unfinished(struct bytes text)
@@ -52,7 +52,7 @@ void target_strip(struct bytes text, struct writer *out)
 
 void target_copy_suspensions(struct bytes text, struct writer *out)
 {
-    copy_lines(text, released_is_suspension, true, out);
+    copy_lines(text, stored_is_suspension, true, out);
 }
 
 /* ---- the target ---- */

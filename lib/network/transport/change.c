@@ -19,7 +19,8 @@ static void contact_change(struct contact *s)
     const struct transport_config *config = &s->t->config;
     if (s->conn.state != CONN_OPEN || may_answer(s->t, s->peer.node) ||
         admission_check(config->cluster, &config->self, channel_peer(s->conn.channel),
-                        channel_peer_key(s->conn.channel), why, sizeof why, &(bool){false}))
+                        channel_peer_key(s->conn.channel), why, sizeof why,
+                        &(enum connect_cause){}))
         return;
     conn_close(&s->conn);
     contact_down(s, "the new cluster file does not have it, or only with another key");
@@ -56,7 +57,7 @@ void transport_change(struct transport *t, const struct cluster *cluster)
     const struct cluster *before = t->config.cluster;
     struct contact *s;
     t->config.cluster = cluster;
-    t->config.self.understands |= FILE_CAME_WITH_MAP;
+    t->config.self.file_came_with_map = true;
     listener_follow(t, before);
     for (node_id id = 1; id <= NODES_MAX; id++)
         if (!cluster_share_key(cluster_node(before, id), cluster_node(cluster, id)))

@@ -131,11 +131,6 @@ void contact_failed(struct conn *c, const char *why)
         contact_refused(s, why);
         return;
     }
-    dial->version = channel_older_version(c->channel);
-    if (dial->version != 0) {
-        dialer_repeat(&dial->dialer);
-        return;
-    }
     /* During a rotation either key may be the one: take the other in turn. */
     const struct cluster_node *node = cluster_node(t->config.cluster, dial->node);
     if (c->connected && node->keys > 1)
@@ -150,8 +145,7 @@ static bool contact_is_outdated(struct contact *s, const struct hello *peer)
 {
     uint32_t seen = s->t->incarnation[peer->node];
     const struct hello *self = &s->t->config.self;
-    const bool checks = (peer->understands & self->understands & UNDERSTANDS_MARKS) != 0 &&
-                        self->role != ROLE_CLIENT && s->t->by_node[peer->node] == NULL;
+    const bool checks = self->role != ROLE_CLIENT && s->t->by_node[peer->node] == NULL;
     if (peer->incarnation >= seen || checks)
         return false;
     snprintf(s->refusal, sizeof s->refusal,
@@ -180,7 +174,8 @@ const char *contact_verdict(struct conn *c)
     struct transport *t = s->t;
     const struct hello *peer = channel_peer(c->channel);
     const struct transport_config *config = &t->config;
-    bool refused = false, disowns = false;
+    bool refused = false;
+    enum connect_cause cause = CONNECT_OTHER;
     memcpy(s->peer.name.text, peer->name, sizeof s->peer.name.text);
     if (s->dial != NULL && peer->node != s->dial->node) {
         const struct cluster_node *node = cluster_node(config->cluster, s->dial->node);
@@ -192,16 +187,13 @@ const char *contact_verdict(struct conn *c)
     } else {
         refused =
             !admission_check(config->cluster, &config->self, peer, channel_peer_key(c->channel),
-                             s->refusal, sizeof s->refusal, &disowns) ||
+                             s->refusal, sizeof s->refusal, &cause) ||
             (peer->node != 0 ? contact_is_outdated(s, peer) : clients_are_full(s));
     }
-    /* A released client knows the owner of a database by the database's name (older.c). */
-    const struct cluster_node *self = cluster_node(config->cluster, config->self.node);
-    if (self != NULL && cluster_is_standby(self) && peer->role == ROLE_CLIENT &&
-        (peer->understands & UNDERSTANDS_STANDBYS) == 0)
-        channel_rename(c->channel, self->database.standby_of);
-    if (disowns && s->dial == NULL)
-        channel_disown(c->channel);
+    if (cause != CONNECT_DISOWNED || s->dial == NULL) /* That cause is the responder's. */
+        channel_set_cause(c->channel, cause);
+    if (cause == CONNECT_OTHER_VERSION && peer->node == 0 && t->handlers.outdated != NULL)
+        t->handlers.outdated(t->handlers.arg, &s->peer.name);
     if (refused)
         t->refused++;
     return refused ? s->refusal : NULL;
@@ -240,7 +232,8 @@ void contact_open(struct conn *c)
                             .role = hello->role,
                             .node = hello->node,
                             .incarnation = hello->incarnation,
-                            .understands = hello->understands};
+                            .protocol = hello->protocol,
+                            .file_came_with_map = hello->file_came_with_map};
     memcpy(s->peer.name.text, hello->name, sizeof s->peer.name.text);
     if (s->peer.node != 0) {
         t->incarnation[s->peer.node] = hello->incarnation;

@@ -79,15 +79,13 @@ static void dial_attempt(struct dialer *d, const struct sockaddr *address)
     if (find_neighbor(&t->config, node, &local))
         address = (const struct sockaddr *)&local;
     struct contact *s = contact_new(t, dial);
-    uint8_t version = dial->version != 0 ? dial->version : CHANNEL_VERSION;
-    dial->version = 0; /* by the next time it may have been upgraded */
     dial->contact = s;
     struct hello self = t->config.self;
     if (!dial->wanted)
         self.epoch = admission_probe_epoch(self.epoch);
     conn_connect(&s->conn, &t->group, address,
                  channel_connect(t->config.cluster->id, &self, &t->config.keys,
-                                 node->key[dial->key % node->keys], version));
+                                 node->key[dial->key % node->keys]));
 }
 
 static void dial_lookup_failed(struct dialer *d, const char *why)

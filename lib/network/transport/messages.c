@@ -39,9 +39,8 @@ static bool contact_head_fits(struct contact *s, const struct msg *m)
 {
     struct transport *t = s->t;
     const struct hello *self = &t->config.self;
-    if (m->head.set_hash == self->set_hash ||
-        ((self->understands | s->peer.understands) & FILE_CAME_WITH_MAP) != 0 ||
-        cluster_same_set(t->config.cluster, m->head.set_hash))
+    if (m->head.set_hash == self->set_hash || self->file_came_with_map ||
+        s->peer.file_came_with_map || cluster_same_set(t->config.cluster, m->head.set_hash))
         return true;
     uint64_t skipped;
     if (!t->quiet && limiter_pass(&t->limiter[LIMITED_HEAD], uv_now(t->loop), &skipped)) {
@@ -79,7 +78,6 @@ static void contact_deliver(struct contact *s, struct msg *m)
 {
     if (msg_is_of_roll(m->type))
         contact_roll(s, m);
-    msg_from_older(m, s->peer.understands & s->t->config.self.understands);
     s->t->handlers.message(s->t->handlers.arg, &s->peer, m);
 }
 

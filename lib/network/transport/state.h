@@ -20,8 +20,7 @@ struct dial {
     node_id node;
     bool wanted;
     uint32_t failures;
-    int key;         /* which of the node's keys the next attempt expects */
-    uint8_t version; /* in which the node asked to be dialled again; 0: our own */
+    int key; /* which of the node's keys the next attempt expects */
     struct contact *contact;
     struct limiter limiter;
 };

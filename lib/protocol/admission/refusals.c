@@ -2,7 +2,6 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <sys/param.h>
 
 static const struct {
     const char *name, *subject, *remedy;
@@ -64,16 +63,4 @@ void refusals_status(const struct refusals *r, const char *list, uint64_t now_us
             writer_format(text, "%s.%s %" PRIu64 " %" PRIu64 " %u %s\n", list, kinds[i].name,
                           r->at[i].count, (now_us - r->at[i].last_us) / 1000, r->at[i].wait_ms,
                           r->at[i].client.text);
-}
-
-uint64_t overload_report(struct overload o)
-{
-    return (uint64_t)o.at << 56 | MIN((o.wait_ms + UINT64_C(99)) / 100, 0xff) << 48;
-}
-
-struct overload overload_reported(uint64_t request)
-{
-    const unsigned at = request >> 56 & 0xf, tenths = request >> 48 & 0xff;
-    return at < BOTTLENECK_KINDS ? (struct overload){.at = at, .wait_ms = 100 * tenths}
-                                 : (struct overload){0};
 }

@@ -38,11 +38,4 @@ void refusals_count(struct refusals *r, struct overload o, const struct client_n
 void refusals_status(const struct refusals *r, const char *list, uint64_t now_us,
                      struct writer *text);
 
-/* A gateway reports the refusals of its own queues in these bits of the request number of a STATUS,
- * which older nodes only echo. They have the bottleneck, and the wait in tenths of a second. */
-#define OVERLOAD_REPORT_BITS (UINT64_C(0xfff) << 48)
-uint64_t overload_report(struct overload o);
-/* Returns zeros if the request number has no report. */
-struct overload overload_reported(uint64_t request);
-
 #endif

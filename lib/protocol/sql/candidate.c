@@ -31,15 +31,6 @@ bool map_fences_name(const struct map *m, node_id node, const struct txid *id)
     return candidate != NULL && txid_ms(id) <= candidate->fenced_ms;
 }
 
-uint32_t map_roles_changed_at(const struct map *m)
-{
-    uint32_t at = m->described;
-    EACH_CANDIDATE (each, m)
-        if (each->term > FIRST_TERM && each->term > at)
-            at = each->term;
-    return at;
-}
-
 void map_candidates_write(struct writer *w, const struct map *m)
 {
     writer_u16(w, (uint16_t)m->candidates);

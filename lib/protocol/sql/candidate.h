@@ -25,8 +25,6 @@ node_id map_owner(const struct map *m, node_id node);
 /* Returns whether the node has lost its exclusive right to a prepared transaction with this id. No
  * owner votes for such statements, and any owner can adopt such a branch. */
 bool map_fences_name(const struct map *m, node_id node, const struct txid *id);
-/* Returns the number of the last map that has changed the cluster file or an owner, or 0. */
-uint32_t map_roles_changed_at(const struct map *m);
 void map_candidates_write(struct writer *w, const struct map *m);
 /* Sets r->bad unless each database has exactly one owner. */
 void map_candidates_read(struct reader *r, struct map *m);
@@ -58,7 +56,7 @@ struct candidate_report {
     uint64_t sent_us;   /* With the incarnation, it orders the copies that coordinators relay. */
     uint32_t problems;  /* The number of settings and privileges that the sender misses. */
     struct bytes notes; /* Only participants read it. */
-    bool yields;        /* The sender lets an owner adopt its branches. A released one does not. */
+    bool yields;        /* The sender lets an owner adopt its branches. Protocol 6 asks for it. */
     /* The sender is a standby in the map with this number, and none of its rollbacks can still
      * reach the server. Otherwise it is 0. */
     uint32_t quiet_at;

@@ -7,10 +7,6 @@
 #define POINT_LIMIT_MS_DEFAULT 500u
 #define POINT_LIMIT_MS_MAX     5000u
 
-/* A released participant answers with ASSENT_MALFORMED. */
-#define POINT_UNSUPPORTED                                                                          \
-    "its participant runs a version without consistent points: upgrade that node"
-
 /* These numbers are part of the wire format. The steps from POINT_MARK on need an admin client. */
 enum point_step {
     POINT_PROBE = 1, /* Asks whether a hold would be granted. */

@@ -98,6 +98,9 @@ void commit_unpack(struct unpack *u, struct msg *m)
         standbys_unpack(u, c, total);
 }
 
+/* A PREPARE with `refuse` needs no pin, and has this reserved value in its place. */
+static constexpr uint32_t PIN_REFUSE = UINT32_MAX;
+
 void prepare_pack(struct pack *p, const struct msg *m)
 {
     const struct msg_prepare *c = &m->prepare;
@@ -108,7 +111,7 @@ void prepare_pack(struct pack *p, const struct msg *m)
     pack_uint(p, c->ts);
     pack_uint(p, c->time_left_ms);
     pack_uint(p, c->placement_hash);
-    pack_uint(p, c->pin);
+    pack_uint(p, c->refuse ? PIN_REFUSE : c->pin);
     pack_bool(p, c->one_phase);
     pack_blob(p, c->ops, OPS_BYTES_MAX);
     pack_nil(p);
@@ -125,7 +128,9 @@ void prepare_unpack(struct unpack *u, struct msg *m)
     c->ts = u64_unpack(u, "ts");
     c->time_left_ms = u32_unpack(u, "time_left_ms");
     c->placement_hash = u64_unpack(u, "placement_hash");
-    c->pin = u32_unpack(u, "pin");
+    const uint32_t pin = u32_unpack(u, "pin");
+    c->refuse = pin == PIN_REFUSE;
+    c->pin = c->refuse ? 0 : pin;
     c->one_phase = one_phase_unpack(u, &c->participants);
     c->ops = unpack_blob(u, 1, OPS_BYTES_MAX, "ops");
     reserved_unpack(u);

@@ -90,8 +90,7 @@ void feed_timer(struct participant *p, struct watch *w)
 
 void feed_begin(struct participant *p, struct watch *w, const struct msg_watch *m)
 {
-    if (p->config.lease_ms > 0 && m->since != 0 &&
-        m->since < p->resource->begins(p->resource->arg, w->claim)) {
+    if (m->since != 0 && m->since < p->resource->begins(p->resource->arg, w->claim)) {
         watch_refuse_behind(p, w);
         return;
     }

@@ -278,8 +278,7 @@ static void read_followed(struct participant *p, struct read *r, const struct fo
 static void read_at(struct participant *p, struct read *r, const struct msg_read *m,
                     const struct client_name *client)
 {
-    const struct followed *followed =
-        p->config.lease_ms > 0 ? p->resource->followed(p->resource->arg, r->claim) : NULL;
+    const struct followed *followed = p->resource->followed(p->resource->arg, r->claim);
     if (followed == NULL && !choose_point(p, r, m))
         return;
     /* A standby holds snapshots too, because it may be the primary by the time they are read. */
@@ -293,7 +292,7 @@ static void read_at(struct participant *p, struct read *r, const struct msg_read
         read_followed(p, r, followed, m);
         return;
     }
-    if (p->config.lease_ms > 0 && r->point.at < p->resource->begins(p->resource->arg, r->claim)) {
+    if (r->point.at < p->resource->begins(p->resource->arg, r->claim)) {
         refuse(p, r, ASSENT_PRUNED,
                blob_new(bytes_of_text("this replica's history begins after that timestamp")));
         return;

@@ -206,8 +206,6 @@ void watch_copied_all(struct participant *p, hlc_ts ts)
 /* A replica that came into sync before the restart may have been copied from scratch, too. */
 static bool may_lack_deletions(const struct participant *p, const struct watch *w)
 {
-    if (p->config.lease_ms == 0)
-        return false;
     if (MUTANT(WATCH_TRUSTS_A_COPY))
         return false;
     const hlc_ts begins = p->resource->begins(p->resource->arg, w->claim);
@@ -434,8 +432,7 @@ static enum claim_state ask(struct participant *p, const struct event *e, struct
         return CLAIM_HELD;
     enum claim_state state =
         p->resource->claim_read(p->resource->arg, &read, w, &w->claim, refusal);
-    if (state == CLAIM_REFUSED || p->config.lease_ms == 0 ||
-        p->resource->followed(p->resource->arg, w->claim) == NULL)
+    if (state == CLAIM_REFUSED || p->resource->followed(p->resource->arg, w->claim) == NULL)
         return state;
     *refusal = (struct refusal){
         ASSENT_MAP_CHANGED,

@@ -262,11 +262,10 @@ static void ask(struct participant *p, int placement)
     if (own_state(p, placement) == REPLICA_JOINING && !may_ask_last(p, placement))
         return;
     if (f->to == 0) {
-        begin_round(f, f->at.from); /* J7. Version 0.5.0 may have stored a piece up to 0. */
+        begin_round(f, f->at.from); /* J7. A stored piece can end at 0. */
         f->begun_us = p->now_us;
     }
-    f->versions = own_state(p, placement) == REPLICA_FOLLOWING ||
-                  (fill_has_versions(f) && node_set_has(&p->fills.give_versions, f->donor));
+    f->versions = own_state(p, placement) == REPLICA_FOLLOWING || fill_has_versions(f);
     if (MUTANT(PROMOTED_GETS_THE_LAST))
         f->versions = own_state(p, placement) == REPLICA_FOLLOWING;
     f->request = ++p->fills.request;
@@ -506,6 +505,8 @@ static void end_promotion(struct participant *p, struct fill *f)
 static void store_piece(struct participant *p, int i, const struct msg_fill *m)
 {
     struct fill *f = &p->fills.prefix[i];
+    INVARIANT(J7, m->to != 0 && m->to == f->to);
+    INVARIANT(J3, m->to <= p->clock.last && m->to < p->ceiling_emitted);
     struct bytes key = blob_bytes(f->at.key);
     struct blob *covers = f->at.from == 0 ? p->resource->part(p->resource->arg, i, key) : NULL;
     const struct map_replica *r = map_replica(p->map, i, p->config.self);
@@ -593,7 +594,7 @@ void fill_message(struct participant *p, const struct event *e)
     }
     if (m->status != ASSENT_OK)
         return;                   /* the timer asks again */
-    bool lacks_time = m->to == 0; /* A donor of version 0.5.0 does not observe J7 (fill_give.c). */
+    bool lacks_time = m->to == 0; /* A donor with protocol 6 may not observe J7 (fill_give.c). */
     if (MUTANT(TAKES_PIECE_WITHOUT_TIME))
         lacks_time = false;
     if (lacks_time)
@@ -647,6 +648,8 @@ static void follow_round_over(struct participant *p, struct fill *f)
 static void round_over(struct participant *p, int i)
 {
     struct fill *f = &p->fills.prefix[i];
+    INVARIANT(J7, f->to != 0);
+    INVARIANT(J4, f->storing == 0);
     if (f->stage == COPY_FOLLOWS) {
         follow_round_over(p, f);
         return;

@@ -46,10 +46,9 @@ struct fill {
 };
 
 struct fills {
-    struct fill *prefix;           /* one for each prefix; NULL: none was ever copied */
-    uint64_t request;              /* the last request number used */
-    uint32_t moved;                /* pieces under way to the disk from before fill_moved() */
-    struct node_set give_versions; /* peers that understand FOLLOW_ASK */
+    struct fill *prefix; /* one for each prefix; NULL: none was ever copied */
+    uint64_t request;    /* the last request number used */
+    uint32_t moved;      /* pieces under way to the disk from before fill_moved() */
     struct timer timer;
 };
 

@@ -86,6 +86,7 @@ static void answer(struct participant *p, const struct donation *d, assent_statu
                    struct blob *rows)
 {
     bool follows = is_follower(p, d);
+    INVARIANT(J7, status != ASSENT_OK || d->to != 0);
     struct msg *m = msg_new(follows ? MSG_FOLLOWED : MSG_FILL, NULL);
     m->fill.stale_us = follows ? d->stale_us : 0;
     m->fill.request = d->ask->fill_ask.request;
@@ -251,6 +252,10 @@ static bool is_urgent(const struct participant *p, const struct donation *d)
 
 static void read_piece(struct participant *p, struct donation *d)
 {
+    INVARIANT(J7, d->to != 0);
+    INVARIANT(J1, fill_follows(p, d->ask->fill_ask.placement) ||
+                      (d->to <= p->clock.last && d->to <= p->ceiling_durable));
+    INVARIANT(V6, fill_follows(p, d->ask->fill_ask.placement) || d->to <= lease_ceiling(p));
     struct read_point point = {.level = READ_EVENTUAL,
                                .at = d->to,
                                .since = d->at.from,

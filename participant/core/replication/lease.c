@@ -20,11 +20,6 @@
 #define CEILING_MS   1000u /* how far ahead of the wall clock a ceiling is asked for */
 #define TICKS_MS     10u   /* and of the own timestamps, which then go on tick by tick */
 
-static bool leases_on(const struct participant *p)
-{
-    return p->config.lease_ms > 0;
-}
-
 int participant_coordinator_index(const struct participant *p, node_id node)
 {
     for (int i = 0; i < p->config.coordinators; i++)
@@ -40,7 +35,7 @@ bool lease_held_at(const struct participant *p, uint64_t now_us)
         return true;
     for (int i = 0; i < p->config.coordinators; i++)
         n += p->leases.from[i].until_us > now_us;
-    return !leases_on(p) || n > p->f;
+    return n > p->f;
 }
 
 bool lease_held(const struct participant *p)
@@ -52,8 +47,6 @@ bool lease_held(const struct participant *p)
 hlc_ts lease_ceiling(const struct participant *p)
 {
     hlc_ts best = 0;
-    if (!leases_on(p))
-        return UINT64_MAX;
     for (int i = 0; i < p->config.coordinators; i++) {
         int n = 0;
         for (int k = 0; k < p->config.coordinators; k++)
@@ -87,7 +80,7 @@ void lease_want(struct participant *p, hlc_ts ts)
 
 bool lease_needed(const struct participant *p, const struct claim *claim)
 {
-    return leases_on(p) && p->resource->shared(p->resource->arg, claim);
+    return p->resource->shared(p->resource->arg, claim);
 }
 
 /* A map begins above all ceilings: measured from the own timestamps alone, each would push the
@@ -102,7 +95,7 @@ static hlc_ts next_ceiling(const struct participant *p)
 /* Coordinators drop who has once asked: it must never answer without a lease again. */
 void lease_start(struct participant *p)
 {
-    if (leases_on(p) && !p->leases.leased)
+    if (!p->leases.leased)
         effect_persist(p->effects, RECORD_LEASED, NULL, 0, NULL);
     else
         lease_ask(p);
@@ -141,7 +134,7 @@ void lease_map_stored(struct participant *p)
 
 void lease_ask(struct participant *p)
 {
-    if (!leases_on(p) || !p->leases.leased)
+    if (!p->leases.leased)
         return;
     p->leases.ask_deferred = map_must_be_durable_first(p);
     if (p->leases.ask_deferred)
@@ -151,18 +144,16 @@ void lease_ask(struct participant *p)
     p->leases.by_roll = false;
     for (int i = 0; i < p->config.coordinators; i++) {
         node_id node = p->config.coordinator[i];
-        const bool misleads =
-            quarantine_holds(p) && !node_set_has(&p->quarantine.understood_by, node);
-        if (p->up[node] == 0 || misleads || !vitals_report(p, i))
+        if (p->up[node] == 0)
             continue;
+        vitals_report(p, i);
         if (p->quarantine.rollback.stage != ROLLBACK_OVER)
             participant_send(p, node, rollback_msg(MSG_ROLLED_BACK, &p->quarantine.rollback));
         struct msg *m = msg_new(MSG_LEASE_ASK, NULL);
         m->lease_ask.map = p->map->number;
         m->lease_ask.sent_us = p->now_us;
         m->lease_ask.ceiling = p->leases.ceiling_asked;
-        m->lease_ask.copies =
-            fill_stages(p, vitals_lacks_room(p) && node_set_has(&p->vitals.takes_no_room, node));
+        m->lease_ask.copies = fill_stages(p, vitals_lacks_room(p));
         participant_send(p, node, m);
     }
     vitals_reported(p);
@@ -208,8 +199,7 @@ static bool all_is_well(const struct participant *p)
 {
     for (int i = 0; i < p->config.coordinators; i++) {
         node_id node = p->config.coordinator[i];
-        if (p->up[node] != 0 && (p->leases.from[i].asked_us < p->leases.asked_us ||
-                                 !node_set_has(&p->rolls.understood_by, node)))
+        if (p->up[node] != 0 && p->leases.from[i].asked_us < p->leases.asked_us)
             return false;
     }
     return lease_held(p) && vitals_is_quiet(p);
@@ -218,7 +208,7 @@ static bool all_is_well(const struct participant *p)
 void lease_call_message(struct participant *p, const struct event *e)
 {
     const struct msg_roll *call = &e->msg->roll;
-    if (!leases_on(p) || !p->leases.leased || call->lease.map != p->map->number)
+    if (!p->leases.leased || call->lease.map != p->map->number)
         return;
     for (int i = 0; i < call->nodes.n; i++)
         take_grant(p, call->nodes.id[i], &call->lease);

@@ -119,7 +119,7 @@ static void end_quarantine(struct participant *p)
             base_skip_numbers(p, i);
     }
     reached_forget(p);
-    r->stage = p->config.lease_ms > 0 ? ROLLBACK_REPAIRING : ROLLBACK_OVER;
+    r->stage = ROLLBACK_REPAIRING;
     r->reset_map = p->map->number;
     note(p);
     lease_list_held(p);
@@ -179,8 +179,6 @@ static void accept_loss(struct participant *p, const struct event *e)
 {
     p->quarantine.rollback.accepted = true;
     note(p);
-    if (p->config.lease_ms == 0)
-        end_quarantine(p);
     inquest_say_when_durable(p->effects, e);
 }
 

@@ -11,7 +11,6 @@ struct quarantine {
     bool unconfirmed;      /* As in struct event. */
     uint32_t answered_map; /* The map that the coordinators in `answered` have as well. */
     struct node_set answered;
-    struct node_set understood_by; /* The peers that know ROLLED_BACK. */
 };
 
 bool quarantine_holds(const struct participant *p);

@@ -79,7 +79,7 @@ static void call_all(struct participant *p)
     uint64_t called = 0;
     for (int i = 0; i < p->config.members.n; i++) {
         node_id node = p->config.members.id[i];
-        if (p->up[node] == 0 || !node_set_has(&p->rolls.understood_by, node))
+        if (p->up[node] == 0)
             continue;
         call(p, i);
         called |= UINT64_C(1) << i;

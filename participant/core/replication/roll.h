@@ -19,7 +19,6 @@ struct roll {
 };
 
 struct rolls {
-    struct node_set understood_by; /* peers whose builds support lease groups */
     struct roll round;
     struct timer timer;
 };

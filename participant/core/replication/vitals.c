@@ -20,10 +20,6 @@
 void vitals_peer_up(struct participant *p, const struct event_peer *peer)
 {
     int i = participant_coordinator_index(p, peer->node);
-    node_set_put(&p->vitals.understood_by, peer->node,
-                 (peer->understands & UNDERSTANDS_HEALTH) != 0);
-    node_set_put(&p->vitals.takes_no_room, peer->node,
-                 (peer->understands & UNDERSTANDS_MAJORITY) != 0);
     if (i >= 0) /* The requests on the previous connection will never be answered. */
         p->vitals.link[i] =
             (struct vitals_link){.baseline_us = p->vitals.link[i].baseline_us,
@@ -62,7 +58,7 @@ static uint32_t reportable(uint64_t delay_us)
     return delay_us < HEALTH_DELAY_US_MIN ? 0 : (uint32_t)MIN(delay_us, UINT32_MAX);
 }
 
-bool vitals_report(struct participant *p, int coordinator)
+void vitals_report(struct participant *p, int coordinator)
 {
     struct vitals_link *link = &p->vitals.link[coordinator];
     node_id node = p->config.coordinator[coordinator];
@@ -74,8 +70,6 @@ bool vitals_report(struct participant *p, int coordinator)
                                       .paused_us = reportable(p->vitals.paused_us),
                                       .disk_us = reportable(p->vitals.disk_us),
                                       .failure = failure_of(p, link)};
-    if (!node_set_has(&p->vitals.understood_by, node))
-        return report.failure != HEALTH_STALLED; /* An older coordinator understands silence. */
     link->withdrawn = report.failure == HEALTH_UNANSWERED;
     if (link->withdrawn || link->excess_us >= DOUBT_FROM_US)
         link->doubted_until_us = p->now_us + DOUBT_US;
@@ -88,7 +82,6 @@ bool vitals_report(struct participant *p, int coordinator)
         m->health = report;
         participant_send(p, node, m);
     }
-    return true;
 }
 
 bool vitals_is_quiet(const struct participant *p)

@@ -25,13 +25,11 @@ struct vitals_link {
 
 struct vitals {
     struct vitals_link link[COORDINATORS_MAX];
-    struct node_set understood_by; /* the nodes whose version takes HEALTH */
-    uint32_t log_wait_us;          /* of the event in progress */
-    uint32_t disk_us;              /* the greatest log_wait_us since the last round of requests */
-    uint64_t paused_us;            /* the most that a timer was overdue since then */
-    struct node_set takes_no_room; /* the nodes whose version takes COPY_NO_ROOM */
-    uint64_t full_until_us;        /* the disk counts as full until then */
-    uint64_t room_tested_us;       /* when a write last tested the full disk */
+    uint32_t log_wait_us;    /* of the event in progress */
+    uint32_t disk_us;        /* the greatest log_wait_us since the last round of requests */
+    uint64_t paused_us;      /* the most that a timer was overdue since then */
+    uint64_t full_until_us;  /* the disk counts as full until then */
+    uint64_t room_tested_us; /* when a write last tested the full disk */
 };
 
 /* Notes the state of the log, and a pause of the process. Call it at the start of every step.
@@ -51,8 +49,8 @@ void vitals_disk_full(struct participant *p);
 /* Whether the disk has been full recently. Small writes may succeed in between. */
 bool vitals_lacks_room(const struct participant *p);
 /* Sends HEALTH to the coordinator with this index if there is something to report. Call it before
- * each LEASE_ASK. Returns false if the request must not be sent. */
-bool vitals_report(struct participant *p, int coordinator);
+ * each LEASE_ASK. */
+void vitals_report(struct participant *p, int coordinator);
 /* Ends a round of reports. A disk that was slow or full is tested again with a write. */
 void vitals_reported(struct participant *p);
 /* Whether neither the disk nor a pause needs a report. A lease group renews only then. */

@@ -339,11 +339,6 @@ static bool on_event(struct adapter *a, const struct event *e)
         return on_stored(a, e);
     case EVENT_LOADED:
         return on_loaded(a, &e->loaded);
-    case EVENT_PEER_UP:
-        name_query_peer_up(a, &e->peer);
-        commit_order_peer_up(a, &e->peer);
-        audit_peer_up(a, &e->peer);
-        return false;
     case EVENT_PEER_CLOCK:
         idempotency_hear_clock(a, e->peer.clock_ahead_ms);
         return false;

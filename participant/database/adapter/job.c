@@ -5,7 +5,6 @@
 #include <stdio.h>
 
 #include "lib/base/mutant.h"
-#include "lib/protocol/causes/released.h"
 #include "lib/wire/ops_codec.h"
 #include "lib/base/text.h"
 
@@ -149,7 +148,7 @@ bool job_fail_at(struct job *job, uint32_t op, assent_status status, const char 
     va_end(args);
     if (op == 0)
         return job_fail(job, status, "%s", why);
-    job_fail(job, status, RELEASED_STATEMENT "%u: %s", op, why);
+    job_fail(job, status, "statement %u: %s", op, why);
     job->cause.op = op;
     return false;
 }
@@ -174,13 +173,15 @@ bool job_fail_like(struct job *job, uint32_t op, const struct job *failed)
 bool job_too_slow(struct job *job)
 {
     const struct abort_cause cause = {.kind = ABORT_TOO_SLOW};
-    return fail_with(job, ASSENT_TIMED_OUT, cause, RELEASED_TOO_SLOW);
+    return fail_with(job, ASSENT_TIMED_OUT, cause,
+                     "the database took too long, and its work was cancelled");
 }
 
 bool job_uncombinable(struct job *job, uint32_t op)
 {
     const struct abort_cause cause = {.kind = ABORT_UNCOMBINABLE, .op = op};
-    return fail_with(job, ASSENT_OVERLOADED, cause, RELEASED_UNCOMBINABLE);
+    return fail_with(job, ASSENT_OVERLOADED, cause,
+                     "its table is not known to be safe for combining");
 }
 
 bool job_server_error(struct job *job, assent_status status, const char *state,
@@ -190,8 +191,8 @@ bool job_server_error(struct job *job, assent_status status, const char *state,
     if (job->status != ASSENT_OK)
         return false;
     if (in_statement)
-        snprintf(where, sizeof where, " in " RELEASED_STATEMENT "%u", job_run(job)->done + 1);
-    job_fail(job, status, RELEASED_SQLSTATE "%.5s%s: %s", state, where, sentence);
+        snprintf(where, sizeof where, " in statement %u", job_run(job)->done + 1);
+    job_fail(job, status, "SQLSTATE %.5s%s: %s", state, where, sentence);
     job->cause.op = in_statement ? job_run(job)->done + 1 : 0;
     snprintf(job->cause.sqlstate, sizeof job->cause.sqlstate, "%.5s", state);
     return false;

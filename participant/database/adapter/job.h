@@ -166,6 +166,8 @@ struct scan_job {
     uint32_t listed; /* The number of prepared transactions in the server. */
     struct found *found;
     struct writer problems, notices; /* See job_problem() and job_notice(). */
+    bool lacks_connections;          /* The server is too small for all its participants. */
+    char connection_advice[DETAIL_BYTES_MAX + 1];
     /* Unless it is NULL, this constant says why no commit can end in the server. That is not among
      * the problems, because it affects the owner and its standbys alike. */
     const char *stall;

@@ -6,15 +6,7 @@
 
 #include "participant/database/mariadb/session.h"
 
-enum step {
-    STEP_PREPARING,
-    STEP_LOCK,
-    STEP_LIST,
-    STEP_UNLOCK,
-    STEP_ISOLATION,
-    STEP_BRANCH_ROWS,
-    STEP_ID_ROWS
-};
+enum step { STEP_PREPARING, STEP_LIST, STEP_ISOLATION, STEP_BRANCH_ROWS, STEP_ID_ROWS };
 
 /* ---- the messages ---- */
 
@@ -32,12 +24,10 @@ static bool ask(struct mariadb *m, enum step rows)
         writer_format(&m->message, "SELECT '%s' FROM DUAL WHERE IS_USED_LOCK('%s') LIMIT 1;",
                       job->name.text, job->name.text);
     }
-    if (branches && m->is_mysql)
-        writer_raw(&m->steps, (const uint8_t[]){STEP_LOCK, STEP_LIST, STEP_UNLOCK}, 3);
-    else if (branches)
+    if (branches) {
         writer_u8(&m->steps, STEP_LIST);
-    if (branches)
-        writer_format(&m->message, "%s;", maria_recover(m));
+        writer_format(&m->message, "XA RECOVER;");
+    }
     writer_raw(&m->steps, (const uint8_t[]){STEP_ISOLATION, (uint8_t)rows}, 2);
     writer_format(&m->message,
                   branches ? "SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED;"
@@ -140,8 +130,8 @@ void maria_take_lookup(struct mariadb *m, bool good)
         for (uint32_t i = 0; i < all->n; i++)
             if (!job_lookup(all->job[i])->id_is_new)
                 maria_fail(m, all->job[i], false);
-        /* The isolation level may still be pending, or the user lock be held. */
-        m->c.broken |= step > (m->is_mysql ? STEP_LOCK : STEP_LIST);
+        /* The isolation level may still be pending. */
+        m->c.broken |= step > STEP_LIST;
         m->call = CALL_NONE;
         return;
     }

@@ -148,16 +148,15 @@ static size_t ask_after(struct mariadb *m, struct job *job, const struct source 
     const char *select = maria_sample_select(m);
     sample->prepared.len = sample->waits.len = sample->found.len = 0;
     write_sessions_query(sample, &sessions);
-    MYSQL_RES *first =
-        maria_query(m, job,
-                    "%s; START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY; DO /* %" PRIu64
-                    " */ SLEEP(%s); "
-                    "%s " FRESHNESS_QUERY "; %s " WAITS_QUERY "; %s %s; " END_TRANSACTION,
-                    maria_recover(m), number, seconds, select, number, number, select, from->pairs,
-                    from->waiter, from->holder, SAMPLE_WAITS_MAX, from->statement, select,
-                    (const char *)sessions.data);
+    MYSQL_RES *first = maria_query(
+        m, job,
+        "XA RECOVER; START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY; DO /* %" PRIu64
+        " */ SLEEP(%s); "
+        "%s " FRESHNESS_QUERY "; %s " WAITS_QUERY "; %s %s; " END_TRANSACTION,
+        number, seconds, select, number, number, select, from->pairs, from->waiter, from->holder,
+        SAMPLE_WAITS_MAX, from->statement, select, (const char *)sessions.data);
     writer_free(&sessions);
-    take_prepared(job, maria_recovered(m, job, first));
+    take_prepared(job, first);
     for (int i = 0; i < 2; i++)
         if (job->status == ASSENT_OK && mysql_next_result(m->conn) != 0)
             maria_fail(m, job, false);

@@ -14,59 +14,11 @@ bool maria_is_listed(const struct mariadb *m, MYSQL_RES *rows, const struct sql_
     return false;
 }
 
-#define UNLOCK         "SELECT RELEASE_LOCK('assent-xa-recover') LIMIT 1"
-#define LOCKED_RECOVER "GET_LOCK('assent-xa-recover', 1) LIMIT 1;XA RECOVER;" UNLOCK
-
-const char *maria_recover(const struct mariadb *m)
-{
-    return m->is_mysql ? "SELECT " LOCKED_RECOVER : "XA RECOVER";
-}
-
-void maria_inspect_recover_lock(struct mariadb *m, struct job *job)
-{
-    if (!m->is_mysql)
-        return;
-    MYSQL_RES *rows = maria_query(m, job,
-                                  "SELECT IF(GET_LOCK('assent-xa-recover', 1), NULLIF(RELEASE_LOCK("
-                                  "'assent-xa-recover'), 1), IS_USED_LOCK('assent-xa-recover'))");
-    MYSQL_ROW row = rows == NULL ? NULL : mysql_fetch_row(rows);
-    if (row != NULL && row[0] != NULL)
-        job_notice(
-            job,
-            "session %s keeps the user lock assent-xa-recover, which delays every block by a "
-            "second: release the lock there, or end that session",
-            row[0]);
-    mysql_free_result(rows);
-}
-
-/* Reads the result that follows XA RECOVER in MySQL. */
-static void end_recover(struct mariadb *m, struct job *job)
-{
-    if (mysql_errno(m->conn) == 0)
-        mysql_free_result(maria_next_rows(m, job));
-    else if (!m->c.broken) /* The server has skipped the rest. */
-        m->c.broken = !maria_command(m, UNLOCK);
-}
-
-/* The results are read even if the job has failed, because the connection is used again. */
-MYSQL_RES *maria_recovered(struct mariadb *m, struct job *job, MYSQL_RES *first)
-{
-    if (!m->is_mysql || (first == NULL && !mysql_more_results(m->conn)))
-        return first;
-    mysql_free_result(first);
-    MYSQL_RES *rows = maria_next_rows(m, job);
-    end_recover(m, job);
-    return rows;
-}
-
 /* An idle database sends this every second, so all that precedes the list is one statement. */
 MYSQL_RES *maria_list(struct mariadb *m, struct job *job, const char *columns, bool *has_own)
 {
-    MYSQL_RES *first = maria_query(m, job, ROLE_QUERY "%s%s", columns,
-                                   m->is_mysql ? ", " LOCKED_RECOVER : ";XA RECOVER");
+    MYSQL_RES *first = maria_query(m, job, ROLE_QUERY "%s;XA RECOVER", columns);
     MYSQL_RES *rows = first == NULL ? NULL : maria_next_rows(m, job);
-    if (m->is_mysql && first != NULL)
-        end_recover(m, job);
     if (!maria_take_role(m, job, first)) {
         mysql_free_result(rows);
         rows = NULL;

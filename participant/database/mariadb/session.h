@@ -146,14 +146,6 @@ bool maria_is_independent(struct connection *c, const struct group_table *table)
 void maria_find_fate(struct mariadb *m, struct job *job);
 /* Returns whether the rows of XA RECOVER have the name, as a whole id of the default format. */
 bool maria_is_listed(const struct mariadb *m, MYSQL_RES *rows, const struct sql_name *name);
-/* Returns the statements that list the prepared transactions. In MySQL, XA RECOVER is the second of
- * three, because it holds a user lock. See AWAIT_XA_RECOVER in clients/rules/rules.ini. */
-const char *maria_recover(const struct mariadb *m);
-/* Takes the first result of maria_recover(), or NULL after an error, and reads the others. Returns
- * the rows of XA RECOVER, which the caller frees, or NULL if the job has failed. */
-MYSQL_RES *maria_recovered(struct mariadb *m, struct job *job, MYSQL_RES *first);
-/* Adds a notice if another session keeps the lock of maria_recover(). */
-void maria_inspect_recover_lock(struct mariadb *m, struct job *job);
 /* Lists the prepared transactions, which a scan gets, and fails on a replica. `has_own` may be
  * NULL, and tells whether the job's own is among them. Returns the row of ROLE_QUERY with these
  * further columns, of which each begins with a comma. The caller frees it. It is NULL if that query

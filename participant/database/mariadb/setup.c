@@ -293,7 +293,7 @@ void maria_begin_session(struct connection *c, uint32_t index, struct job *job)
 static bool can_recover(struct mariadb *m)
 {
     struct job *trial = job_new(JOB_SCAN, m->c.setup->participant);
-    mysql_free_result(maria_recovered(m, trial, maria_query(m, trial, "%s", maria_recover(m))));
+    mysql_free_result(maria_query(m, trial, "XA RECOVER"));
     const bool can = trial->status == ASSENT_OK;
     job_free(trial);
     return can;
@@ -413,7 +413,6 @@ void maria_inspect(struct connection *c, struct job *job, struct facts *out)
     inspect_traits(m, job);
     maria_inspect_replay(m, job);
     maria_inspect_semisync(m, job);
-    maria_inspect_recover_lock(m, job);
     out->journal_bytes = journal_bytes(m);
     MYSQL_RES *rows = maria_query(
         m, job,

@@ -193,7 +193,7 @@ static void change_client(struct draft *d)
 /* The retention stays at least what the run was planned with. */
 static void change_times(struct draft *d, uint32_t retention_ms)
 {
-    d->file.lease_ms = (uint32_t)sim_between(&rig.sim, LEASE_MS_NEW, 4 * LEASE_MS_NEW);
+    d->file.lease_ms = (uint32_t)sim_between(&rig.sim, LEASE_MS_DEFAULT, 4 * LEASE_MS_DEFAULT);
     d->file.retention_ms = (uint32_t)sim_between(&rig.sim, retention_ms, 2 * retention_ms);
 }
 

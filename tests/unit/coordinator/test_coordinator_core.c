@@ -15,7 +15,7 @@
 #include "coordinator/core/core.h"
 #include "lib/protocol/sql/applied.h"
 #include "coordinator/core/record.h"
-#include "lib/protocol/causes/released.h"
+#include "lib/protocol/causes/stored_text.h"
 #include "lib/protocol/sql/candidate.h"
 #include "lib/protocol/sql/unconfirmed.h"
 #include "lib/wire/ops_codec.h"

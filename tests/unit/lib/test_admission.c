@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "lib/network/admission.h"
-#include "lib/protocol/causes/released.h"
+#include "lib/protocol/causes/stored_text.h"
 
 static struct cluster_node nodes[] = {
     {.id = 1, .name = "a0", .role = ROLE_COORDINATOR, .key = {{1}}, .keys = 1},

@@ -6,7 +6,6 @@
 
 #include <cmocka.h>
 
-#include "lib/cluster/older.h"
 #include "lib/cluster/plan.h"
 #include "lib/cluster/write.h"
 #include "lib/protocol/sql/candidate.h"

@@ -10,7 +10,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/cluster/older.h"
 #include "lib/cluster/plan.h"
 #include "lib/cluster/write.h"
 

@@ -9,7 +9,7 @@
 
 #include "lib/protocol/hlc.h"
 #include "lib/daemon/figures.h"
-#include "lib/protocol/causes/released.h"
+#include "lib/protocol/causes/stored_text.h"
 
 #define SECOND UINT64_C(1000000)
 

@@ -85,7 +85,7 @@ static int setup(void **state)
                                               .coordinator = {1, 2, 3},
                                               .members = both,
                                               .retention_ms = RETENTION_MS_DEFAULT,
-                                              .lease_ms = LEASE_MS_NEW};
+                                              .lease_ms = LEASE_MS_DEFAULT};
     struct effects effects;
     memset(&r, 0, sizeof r);
     r.p = participant_new(&config, &(struct resource){0});

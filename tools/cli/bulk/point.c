@@ -241,7 +241,7 @@ static int ask_all(assent *db, json_t *point, enum point_step step)
         const assent_status status = admin_point_ask(db, name, writer_view(&value));
         if (status != ASSENT_OK)
             rc = command_fail(command_exit_of(status), "point restore: %s: %s", name,
-                              status == ASSENT_MALFORMED ? POINT_UNSUPPORTED : assent_error());
+                              assent_error());
         writer_free(&value);
     }
     return rc;

@@ -114,7 +114,7 @@ const struct command command_apply = {
         "have released theirs. It also waits for a change of 'writes' or of a prefix's primary. If "
         "you interrupt the command, the cluster continues the change. FILE replaces any change "
         "that is in progress. If the change is not allowed, the command explains what to do and "
-        "exits with status 64, or 78 if FILE is invalid or leases are off.",
+        "exits with status 64, or 78 if FILE is invalid.",
     .connects = true,
     .options = options,
     .option = change_take_option,

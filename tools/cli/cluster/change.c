@@ -108,11 +108,6 @@ int change_refresh(struct change *c)
     origin_write_cancellation(view, &back);
     target_set(&c->origin, writer_view(&back), (char[DETAIL_BYTES_MAX]){0});
     writer_free(&back);
-    if (!told && cluster_state_coordinators(c->state) > 0)
-        return command_fail(EX_CONFIG,
-                            "%s: the coordinators run a version of Assent that cannot change the "
-                            "cluster online: upgrade all nodes first",
-                            call->command->name);
     if (!told)
         return command_fail_unanswered(call, c->state->answer, c->state->answers);
     return view->fault == NULL ? 0
@@ -470,14 +465,6 @@ int change_check(struct change *c)
         rc = check_stays_admin(c);
     if (rc == 0)
         rc = change_check_unfinished(c, UNFINISHED_REVIEW);
-    /* Else the coordinators say so, and what else is in the way. */
-    if (rc == 0 && (c->dry_run || c->file == NULL) && view->cluster->lease_ms == 0 &&
-        (c->differences > 0 || c->blind))
-        rc = command_fail(
-            EX_CONFIG,
-            "%s: this cluster cannot change online because leases are off: write 'lease: "
-            "1200ms' under 'times' in its cluster file, and restart all nodes with that file",
-            name);
     return rc;
 }
 

@@ -86,7 +86,6 @@ struct change {
 
     /* change_carry_out() sets these. */
     int files, blocked_turns;
-    bool stands_in;
     bool ordered; /* This command has activated a file. */
 };
 

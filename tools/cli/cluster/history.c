@@ -5,7 +5,7 @@
 
 #include "clients/c/admin.h"
 #include "lib/protocol/map_history.h"
-#include "lib/protocol/causes/released.h"
+#include "lib/protocol/causes/stored_text.h"
 
 static struct blob *fetch_history(const struct change *c)
 {
@@ -20,7 +20,7 @@ static bool mentions(const struct blob *history, uint32_t after, const char *wor
     bool found = false;
     struct reader r = reader_of(blob_bytes(history));
     while (!found && map_history_next(&r, &change))
-        found = change.number > after && released_mentions(change.text, word);
+        found = change.number > after && stored_mentions(change.text, word);
     return found;
 }
 

@@ -139,8 +139,6 @@ static bool is_lost_one(const struct entry_call *own)
 /* What to do about a node that has lost its data. */
 static const char *replacement_of(const struct entry_call *own, char out[128])
 {
-    if (own->cluster->lease_ms == 0)
-        return "replace the node (docs/guides/nodes.md)";
     snprintf(out, 128, "replace the node with 'assent node replace %s'", own->name);
     return out;
 }
@@ -264,11 +262,8 @@ static void print_node(const struct command_call *call, const struct entry_call 
         printf("  assent-%s --cluster %s --node %s --data %s    # starts it\n",
                role_name(cluster_node_named(own->cluster, own->name)->role), own->file, own->name,
                own->data);
-    if (own->cluster->lease_ms > 0)
-        printf("  assent apply %s    # adds it to the cluster\n", own->file);
-    else
-        printf("Then restart all other nodes and applications with %s\n", own->file);
-    if (own->cluster->lease_ms > 0 && cluster_node_named(own->cluster, own->name)->replaced)
+    printf("  assent apply %s    # adds it to the cluster\n", own->file);
+    if (cluster_node_named(own->cluster, own->name)->replaced)
         printf("  assent rescue %s    # use this instead if a majority of coordinators is lost\n",
                own->file);
 }
@@ -289,8 +284,7 @@ static int check_entry(const struct command_call *call, const struct entry_call 
                        const struct cluster_node *node)
 {
     char first[2 * NOISE_KEY_BYTES + 1] = "ITS KEY", advice[128];
-    /* Without leases there are no maps: the coordinators change with the epoch. */
-    const bool needs_marker = node->role == ROLE_COORDINATOR && own->cluster->lease_ms > 0;
+    const bool needs_marker = node->role == ROLE_COORDINATOR;
     const bool existed = own->earlier.keys > 0;
     if (existed || node->keys > 0)
         bytes_hex(bytes_of(existed ? own->earlier.set_key : node->set_key, NOISE_KEY_BYTES), first);

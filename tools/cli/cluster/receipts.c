@@ -9,7 +9,7 @@ bool receipts_suit_majority(const struct cluster *c, const struct placement *p)
     for (int i = 0; i < p->replicas; i++)
         if (++in_datacenter[cluster_node(c, p->replica[i])->datacenter] > p->replicas - majority)
             return false;
-    return p->replicas >= MAJORITY_MIN && p->least <= majority && !p->merge && c->lease_ms != 0;
+    return p->replicas >= MAJORITY_MIN && p->least <= majority && !p->merge;
 }
 
 void receipts_fit_mode(struct placement *p)
@@ -58,16 +58,6 @@ static bool is_unchanged(const struct placement *was, const struct placement *is
     return has_same_nodes(was, is) && was->least == is->least && primary_of(was) == primary_of(is);
 }
 
-static bool nodes_know_majority(const struct change *c)
-{
-    if (c->state == NULL)
-        return true;
-    EACH_NODE (node, c->state)
-        if (node->answered && (node->features & UNDERSTANDS_MAJORITY) == 0)
-            return false;
-    return true;
-}
-
 /* Gives `own` the nodes of `outer`. The participants that stay keep their order of preference. */
 static void take_nodes(struct placement *own, const struct placement *outer)
 {
@@ -99,7 +89,7 @@ void receipts_follow(const struct change *c, struct cluster *draft)
     const struct placement outer = *is_outer;
     const bool suits = receipts_suit_majority(draft, &outer);
     const bool suited = receipts_suit_majority(base, was_outer);
-    const bool converts = suits && !suited && nodes_know_majority(c);
+    const bool converts = suits && !suited;
     struct placement *own = draft_placement(draft, prefix, converts && !outer.majority);
     if (own == NULL)
         return;

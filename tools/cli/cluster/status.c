@@ -157,6 +157,28 @@ static void print_rollbacks(const struct cluster_state *state)
     }
 }
 
+/* Several nodes usually refuse the same program. */
+static json_t *outdated_json(const struct cluster_state *state)
+{
+    json_t *seen = json_object(), *names = json_array();
+    EACH_NODE (node, state)
+        EACH_ROW (row, &node->outdated)
+            if (json_object_get(seen, row->text) == NULL &&
+                json_object_set_new(seen, row->text, json_true()) == 0)
+                json_array_append_new(names, json_string(row->text));
+    json_decref(seen);
+    return names;
+}
+
+static void print_outdated(const struct cluster_state *state)
+{
+    json_t *names = outdated_json(state);
+    for (size_t i = 0; i < json_array_size(names); i++)
+        command_print_line(stdout, "WARNING: %s " OUTDATED_ADVICE,
+                           json_string_value(json_array_get(names, i)));
+    json_decref(names);
+}
+
 static void show(const struct command_call *call, const struct cluster_state *state)
 {
     if (call->output == OUTPUT_JSON) {
@@ -189,6 +211,7 @@ static void show(const struct command_call *call, const struct cluster_state *st
     status_doubt_print(state);
     print_failovers(state);
     print_clocks(state);
+    print_outdated(state);
 }
 
 static const struct argp_option options[] = {

@@ -3,7 +3,6 @@
 
 #include "lib/cluster/write.h"
 #include "lib/protocol/failover.h"
-#include "lib/protocol/causes/released.h"
 #include "tools/cli/cluster/apply_wait.h"
 #include "tools/cli/cluster/step.h"
 #include "tools/cli/tasks/task.h"
@@ -32,11 +31,6 @@ static assent_status order(struct change *c, const struct blob *text)
 
 static int explain(const struct change *c, assent_status status)
 {
-    /* This command has parsed the file, so the coordinator's parser is the older one. */
-    if (released_lacks_majority(bytes_of_text(assent_error())))
-        return command_fail_status(c->call, status,
-                                   "upgrade all nodes first: a coordinator runs a version of "
-                                   "Assent that does not know the setting writes");
     if (status == ASSENT_MAP_CHANGED && c->file == NULL)
         return task_fail(
             c, command_exit_of(status),
@@ -70,30 +64,6 @@ static int submit(struct change *c)
     }
 }
 
-/* Released coordinators only store the target. A step that fails is planned again. */
-static void stand_in(struct change *c, const struct view *view, const struct plan_step *step)
-{
-    struct writer to = {0}, prefix = {0};
-    if (!c->stands_in)
-        fputs("warning: the coordinators are too old to continue this change by themselves: keep "
-              "this command running\n",
-              stderr);
-    c->stands_in = true;
-    if (step->kind == STEP_ACTIVATE &&
-        admin_order(c->db, blob_bytes(step->text), view->map->described, 0, NULL) != ASSENT_OK)
-        fprintf(stderr, "waiting: %s\n", assent_error());
-    if (step->kind != STEP_START_EMPTY)
-        return;
-    for (int i = 0; i < view->cluster->placement[step->placement].replicas; i++)
-        writer_u16(&to, view->cluster->placement[step->placement].replica[i]);
-    writer_u16(&prefix, (uint16_t)step->placement);
-    const struct admin_failover empty = {writer_blob(&to), writer_blob(&prefix), view->map->number,
-                                         FAILOVER_EMPTY};
-    admin_failover(c->db, &empty, 0, NULL);
-    blob_unref(empty.to);
-    blob_unref(empty.prefixes);
-}
-
 int change_follow(struct change *c, const struct view *view, const struct change_state *state)
 {
     const struct cluster *wanted = state->target.file != NULL ? state->target.file : view->cluster;
@@ -121,8 +91,6 @@ int change_follow(struct change *c, const struct view *view, const struct change
     c->blocked_turns = state->blocked ? c->blocked_turns + 1 : 0;
     if (c->only_waits && c->blocked_turns == BLOCKED_TURNS)
         return task_fail(c, EXIT_ABORTED, "%s", state->summary);
-    if (state->unattended && !c->only_clients)
-        stand_in(c, view, &state->step);
     return 0;
 }
 

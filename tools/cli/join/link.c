@@ -167,7 +167,7 @@ enum link_result link_call(const char *host, uint16_t port, const struct join_to
     const struct noise_keypair own = join_token_keys(token, JOIN_ADMIN);
     const struct noise_keypair peer = join_token_keys(token, JOIN_MACHINE);
     *reply = NULL;
-    l.channel = channel_connect(channel_join_id, &hello, &own, peer.public, CHANNEL_VERSION);
+    l.channel = channel_connect(channel_join_id, &hello, &own, peer.public);
     if (dial(&l, host, port) && handshake(&l) && send_json(&l, request))
         *reply = receive_json(&l);
     return finish(&l, *reply != NULL);
@@ -179,7 +179,7 @@ bool link_probe(const uint8_t cluster[CLUSTER_ID_BYTES], const struct cluster_no
     struct link l = {.fd = -1, .why = why};
     struct noise_keypair own;
     noise_keypair_new(&own);
-    l.channel = channel_connect(cluster, &hello, &own, node->key[0], CHANNEL_VERSION);
+    l.channel = channel_connect(cluster, &hello, &own, node->key[0]);
     bool good = dial(&l, host, port);
     allow(&l, HANDSHAKE_MS);
     /* The channel has its last message ready when the node has proved its key. */

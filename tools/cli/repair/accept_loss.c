@@ -67,7 +67,7 @@ static int record_loss(const struct accept_call *own)
     const struct view *view = admin_view(own->db);
     const uint64_t from_ms = own->found.rollback.from_ms, skew_ms = view->cluster->clock_ahead_ms;
     struct writer lines = {0};
-    if (own->found.prefixes == 0 || view->cluster->lease_ms == 0)
+    if (own->found.prefixes == 0)
         return 0;
     loss_write_possible(&lines, own->found.prefix, own->found.prefixes,
                         from_ms > skew_ms && !own->found.lacks_older ? from_ms - skew_ms : 0);
@@ -82,26 +82,12 @@ static int record_loss(const struct accept_call *own)
                         assent_error());
 }
 
-/* Without maps, the coordinator would tell the participants in doubt to abort. */
-static int check_no_doubts(const struct command_call *call, assent *db)
-{
-    struct doubts d;
-    const struct doubts_query query = {.topic = DOUBT_IN_DOUBT, .limit = 1, .age_ms_min = 1000};
-    int rc = doubt_ask(call, db, query, &d);
-    if (rc == 0 && d.n > 0)
-        rc = command_fail(EXIT_ABORTED, "accept-loss: refused: transactions are in doubt: resolve "
-                                        "them first with 'assent indoubt' and 'assent force'");
-    admin_doubts_free(&d);
-    return rc;
-}
-
 static int accept_at_node(const struct command_call *call)
 {
     const struct accept_call *own = call->own;
-    const bool coordinator = own->found.node->role == ROLE_COORDINATOR;
-    if (coordinator && admin_view(own->db)->cluster->lease_ms > 0)
+    if (own->found.node->role == ROLE_COORDINATOR)
         return rescue_restored(call, &own->login, &own->coordinators);
-    const int rc = coordinator ? check_no_doubts(call, own->db) : record_loss(own);
+    const int rc = record_loss(own);
     return rc != 0 ? rc : doubt_accept_loss(call, own->db, own->found.node->id, 0);
 }
 
@@ -174,10 +160,6 @@ static int run(struct command_call *call)
     else if (rc == 0)
         command_print_line(stdout, "nothing to accept: %s",
                            own->found.text != NULL ? own->found.text : "the node reports no loss");
-    if (rc == 0 && before.has_others && admin_view(own->db)->cluster->lease_ms == 0)
-        command_fail(
-            0,
-            "accept-loss: its replicas serve older values until you run 'assent verify --repair'");
     node_rollback_free(&own->found);
     assent_close(own->db);
     admin_login_free(&own->login);

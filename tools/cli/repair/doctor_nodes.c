@@ -36,11 +36,6 @@ static void report_down(const struct checkup *c, const assent_node *node, node_i
         findings_add(c->findings, true, "nodes",
                      "%s does not answer (%s): start it on its data directory", node->name,
                      node->why);
-    else if (c->view->cluster->lease_ms == 0)
-        findings_add(c->findings, true, "nodes",
-                     "%s does not answer (%s): start it, or replace it if it is lost. Without "
-                     "'lease', you must stop the cluster for that (docs/guides/nodes.md)",
-                     node->name, node->why);
     else
         findings_add(c->findings, true, "nodes",
                      "%s does not answer (%s): start it, or replace it if it is lost, with 'assent "

@@ -1,6 +1,7 @@
 /* `assent rescue`: new coordinators in the places of a lost majority, by a map that is made here
  * (docs/internals/quorum-loss.md, "Rescue"). Where a node has that map already it is only passed
  * on, so the command can be repeated. */
+#include "tools/common/unanswered.h"
 #include "tools/cli/repair/rescue.h"
 
 #include <stdlib.h>
@@ -158,7 +159,7 @@ static int all_are_there(const struct command_call *call)
         bool coordinator = nodes->cluster->node[i].role == ROLE_COORDINATOR;
         if (nodes->answer[i].status == ASSENT_OK)
             any |= !coordinator;
-        else if (coordinator || nodes->node[i].reachable)
+        else if (coordinator || unanswered_is_running(nodes->node, nodes->n, i))
             return command_fail(EX_UNAVAILABLE,
                                 "rescue: no answer from %s (%s): all coordinators in %s and all "
                                 "running participants must respond",

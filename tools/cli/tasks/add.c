@@ -193,7 +193,7 @@ static int plan_nodes(const struct planning *p, struct growth *g)
                            datacenter, &database);
     }
     if (rc == 0)
-        rc = newcomers_check_databases(p);
+        newcomers_check_databases(p);
     return rc == 0 ? check_odd(p) : rc;
 }
 

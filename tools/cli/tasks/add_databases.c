@@ -110,7 +110,9 @@ static int plan(const struct planning *p, struct growth *g)
         rc = plan_machine(p, &wanted[i], wanted + n);
     }
     writer_free(&all);
-    return rc == 0 ? newcomers_check_databases(p) : rc;
+    if (rc == 0)
+        newcomers_check_databases(p);
+    return rc;
 }
 
 static int run(struct command_call *call)

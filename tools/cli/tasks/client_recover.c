@@ -21,7 +21,6 @@ static const struct argp_option options[] = {
 struct coordinator_files {
     char cluster[PATH_MAX], key[PATH_MAX];
     char why[1024]; /* Why the last directory with a node in it could not be used. */
-    bool has_leases;
 };
 
 static bool is_coordinator(const struct command_call *call, const char *dir,
@@ -43,7 +42,6 @@ static bool is_coordinator(const struct command_call *call, const char *dir,
     const bool is = node != NULL && node->role == ROLE_COORDINATOR;
     if (node != NULL && !is && out->why[0] == '\0')
         snprintf(out->why, sizeof out->why, "%s is a participant", node->name);
-    out->has_leases = is && cluster->lease_ms != 0;
     cluster_free(cluster);
     return is;
 }
@@ -68,11 +66,6 @@ static int find_coordinator(const struct command_call *call, const char *dir,
                             "client recover: cannot use a coordinator in %s (%s): run the command "
                             "on a coordinator's machine, as a user who can read its data directory",
                             dir, out->why[0] != '\0' ? out->why : "there is no " NODE_KEY_FILE);
-    if (!out->has_leases)
-        return command_fail(
-            EX_CONFIG, "client recover: this cluster cannot change online because leases are off: "
-                       "write 'keys: [new]' for the client in the cluster file, run 'assent client "
-                       "init', and restart all nodes with that file (docs/guides/clients.md)");
     return 0;
 }
 

@@ -171,23 +171,6 @@ int newcomers_add(const struct planning *p, const struct target *at, const char 
 
 /* ---- databases ---- */
 
-/* The coordinators refuse a standby only after its machine has joined, and a released one does not
- * say which nodes to upgrade. */
-static int check_upgraded(const struct change *c)
-{
-    struct writer names = {0};
-    int rc = 0;
-    EACH_NODE (node, c->state)
-        if (node->answered && (node->features & UNDERSTANDS_STANDBYS) == 0)
-            writer_format(&names, "%s%s", names.len == 0 ? "" : ", ", node->name);
-    if (names.len > 0)
-        rc = task_fail(c, EX_CONFIG,
-                       "upgrade %.*s first: that version of Assent does not support standbys",
-                       (int)names.len, (const char *)names.data);
-    writer_free(&names);
-    return rc;
-}
-
 static uint32_t newcomers_on_server(const struct intake *in, int before, const char *url)
 {
     uint32_t n = 0;
@@ -218,18 +201,15 @@ static void warn_of_full_server(const struct change *c, const char *url, uint32_
     }
 }
 
-int newcomers_check_databases(const struct planning *p)
+void newcomers_check_databases(const struct planning *p)
 {
     const struct intake *in = p->intake;
-    bool has_standby = false;
     for (int i = 0; i < in->newcomers; i++) {
         const struct cluster_node *node = &in->newcomer[i].node;
-        has_standby |= cluster_is_standby(node);
         if (cluster_has_database(node) && newcomers_on_server(in, i, node->database.url) == 0)
             warn_of_full_server(p->change, node->database.url,
                                 newcomers_on_server(in, in->newcomers, node->database.url));
     }
-    return has_standby ? check_upgraded(p->change) : 0;
 }
 
 /* ---- successors ---- */

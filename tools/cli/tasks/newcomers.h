@@ -28,9 +28,8 @@ int newcomers_parse_url(const char *url, bool service, struct cluster_database *
  * `database` may be NULL. */
 int newcomers_add(const struct planning *p, const struct target *at, const char *name,
                   enum role role, const char *datacenter, const struct cluster_database *database);
-/* Refuses standbys that the cluster does not support, and warns of each server that is too small
- * for the newcomers. */
-int newcomers_check_databases(const struct planning *p);
+/* Warns of each server that is too small for the newcomers. */
+void newcomers_check_databases(const struct planning *p);
 /* Adds a machine with successors for the node or datacenter that the target names. It leaves out
  * nodes that already run at the target; with `only_failed`, it leaves out all that run. */
 int newcomers_replace(const struct planning *p, const struct target *target, bool only_failed);

@@ -144,11 +144,6 @@ static int check_quorum_is_lost(const struct growth *g)
                                          "a majority of the coordinators answers, so there is "
                                          "nothing to recover: use 'assent datacenter replace' or "
                                          "'assent node replace'");
-    if (c->before->lease_ms == 0)
-        return task_fail(
-            c, EX_CONFIG,
-            "recovery needs leases: write 'lease: 1200ms' under 'times' in the cluster "
-            "file, and restart the surviving nodes with that file");
     return unnamed == NULL
                ? 0
                : task_fail(c, EX_USAGE,

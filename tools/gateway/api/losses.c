@@ -34,8 +34,6 @@ void losses_get(struct request *r)
     struct refusal no;
     if (!target_time(&r->target, "timeout", REQUEST_TIMEOUT_MS_MAX, &timeout_ms, &no))
         request_refuse(r, &no);
-    else if (admin_view(r->gateway->db)->cluster->lease_ms == 0) /* The map never changes. */
-        list(1, bytes_of(NULL, 0), r);
     else
         admin_history_uv(r->gateway->db, timeout_ms, list, r);
 }

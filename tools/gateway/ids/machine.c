@@ -26,13 +26,12 @@ static const struct sm_state states[] = {
     [ID_PAUSING] = {"pausing", TO_WRITE | SM_TO(ID_READING) | SM_TO(ID_CONFIRMING)},
     [ID_DONE] = {"done", 0},
 };
-static const struct sm_table table = {"id", ID_DONE + 1, states};
+static void check_invariants(const void *machine, int from);
+static const struct sm_table table = {"id", ID_DONE + 1, states, check_invariants};
 
 static void move(struct id_machine *m, enum id_state to)
 {
-    int state = (int)m->state;
-    sm_move(&table, &state, (int)to, NULL);
-    m->state = to;
+    sm_move(&table, m, &m->state, to, NULL);
 }
 
 static void answer(struct id_machine *m, enum id_answer answer)
@@ -122,14 +121,13 @@ static void take_receipt(struct id_machine *m, const struct id_result *r, bool c
                            r->attempt.finished ? REPORT_APPLIED : REPORT_MISSING);
 }
 
-/* Returns false if the known losses will do. Without leases, none can be recorded. */
+/* Returns false if the known losses will do. */
 static bool fetch_losses(struct id_machine *m, const struct id_context *now, bool fresh)
 {
     const struct known_losses *known = now->losses;
     if (MUTANT(ID_LOSSES_NOT_FRESH))
         fresh = false;
-    m->knows_losses = now->cluster->lease_ms == 0 ||
-                      (!fresh && now->now_us < known->due_us && known->map >= now->map);
+    m->knows_losses = !fresh && now->now_us < known->due_us && known->map >= now->map;
     if (!m->knows_losses)
         move(m, ID_FETCHING);
     return !m->knows_losses;
@@ -444,8 +442,9 @@ static void on_fetched(struct id_machine *m, const struct id_context *now,
         move(m, ID_READING);
 }
 
-static void check_invariants(const struct id_machine *m)
+static void check_invariants(const void *machine, int)
 {
+    const struct id_machine *m = machine;
     const bool writes = m->state == ID_COMMITTING || m->state == ID_ABORTING;
     const bool judged = m->state == ID_DONE && m->answer == ID_JUDGED;
     assert(m->state != ID_COMMITTING || (m->request.verb == ID_PUT && m->abort == ID_ABORT_NONE));
@@ -497,5 +496,5 @@ void id_step(struct id_machine *m, const struct id_context *now, const struct id
     case ID_DONE:
         abort();
     }
-    check_invariants(m);
+    check_invariants(m, result->of); /* A step can also change the facts after its move. */
 }

@@ -31,7 +31,7 @@
 #include "tools/gateway/blocks/decisions.h"
 #include "tools/gateway/ids/inquiry.h"
 
-enum id_state {
+enum id_state : int {
     ID_NEW,
     ID_COMMITTING, /* Commit the request together with a receipt. */
     ID_ABORTING,   /* Commit only a receipt, with the reason in `abort`. */

@@ -124,7 +124,7 @@ static void start(struct once *o, enum id_verb verb)
                             .no_wait = o->plan.no_wait};
     list_steps(&o->plan, request);
     date(o->request, request);
-    o->id.is_brief = request->made_ms != UINT64_MAX && admin_view(o->db)->cluster->lease_ms != 0;
+    o->id.is_brief = request->made_ms != UINT64_MAX;
     request->is_stale = o->id.is_brief && request->made_ms + ID_STALE_MS < clock_wall_ms();
     once_drive(o);
 }

@@ -71,7 +71,7 @@ enum outage availability_of_prefix(const struct availability *a, int placement, 
         return OUTAGE_PREFIX;
     if (missing == 0 || !writes || view->cluster->placement[placement].merge)
         return OUTAGE_NONE;
-    return view->cluster->lease_ms != 0 && full >= m->least ? OUTAGE_PENDING : OUTAGE_PREFIX;
+    return full >= m->least ? OUTAGE_PENDING : OUTAGE_PREFIX;
 }
 
 /* Only a transaction can find out whether a failing service has recovered, so none is kept away. */

@@ -1,7 +1,5 @@
 #include "tools/status/databases/database_messages.h"
 
-#include <ctype.h>
-
 #include "tools/status/databases.h"
 #include "tools/status/databases/places.h"
 
@@ -12,6 +10,9 @@ struct item {
     const char *place; /* Only the items of one place are merged. With NULL, none is. */
     const char *detail;
     bool is_of_outage; /* The outage of its server probably explains this warning. */
+    /* The participants of one server count its connections at different moments, so their texts
+     * differ. */
+    bool is_of_connections;
     bool is_merged;
     unsigned omitted; /* The number of other warnings for which this one stands. */
 };
@@ -84,20 +85,8 @@ static void add_rows(struct writer *items, const struct cluster_state *state,
                     .node = node->name,
                     .place = at->server,
                     .detail = row->text,
+                    .is_of_connections = !warns && strcmp(row->key, NOTICE_CONNECTIONS) == 0,
                     .is_of_outage = warns && at->server_down && node->database_diverged == 0});
-    }
-}
-
-/* The participants of one server count its connections at different moments. */
-static bool differ_only_in_numbers(const char *a, const char *b)
-{
-    for (;; a++, b++) {
-        while (isdigit((unsigned char)*a))
-            a++;
-        while (isdigit((unsigned char)*b))
-            b++;
-        if (*a != *b || *a == '\0')
-            return *a == *b;
     }
 }
 
@@ -106,8 +95,7 @@ static bool are_alike(const struct item *a, const struct item *b)
     const struct database_message *x = &a->message, *y = &b->message;
     return a->place != NULL && b->place != NULL && x->kind == y->kind && x->outage == y->outage &&
            x->is_problem == y->is_problem && strcmp(a->place, b->place) == 0 &&
-           (x->kind == MESSAGE_NOTICE ? differ_only_in_numbers(a->detail, b->detail)
-                                      : strcmp(a->detail, b->detail) == 0);
+           ((a->is_of_connections && b->is_of_connections) || strcmp(a->detail, b->detail) == 0);
 }
 
 static void write_one(struct writer *out, const struct item *it)

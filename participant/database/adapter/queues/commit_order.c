@@ -1,20 +1,8 @@
 #include "participant/database/adapter/queues/commit_order.h"
 
 struct commit_order {
-    struct node_set unaware; /* These coordinators do not pass APPLIED on. */
     uint64_t timeouts;
 };
-
-void commit_order_peer_up(struct adapter *a, const struct event_peer *peer)
-{
-    node_set_put(&a->commit_order->unaware, peer->node,
-                 (peer->understands & UNDERSTANDS_ORDER) == 0);
-}
-
-static bool is_supported(const struct adapter *a)
-{
-    return !context_has_coordinator_in(a, &a->commit_order->unaware);
-}
 
 /* The leader has sent its PREPAREs before it gets this question, so the other participant usually
  * has the transaction when the question arrives. */
@@ -22,7 +10,7 @@ void commit_order_ask_early(struct adapter *a, struct transaction *t)
 {
     if (MUTANT(ORDER_NOT_ASKED_EARLY))
         return;
-    if (t->order.awaited == 0 || !is_supported(a))
+    if (t->order.awaited == 0)
         return;
     t->order.is_asked = true;
     effect_send(a->effects, addr_node(t->head.home.node),
@@ -45,7 +33,7 @@ static void give_up(struct adapter *a, struct order_wait *wait, const struct txi
 
 bool commit_order_delays(struct adapter *a, struct order_wait *wait, const struct txid *txid)
 {
-    if (wait->awaited == 0 || !is_supported(a))
+    if (wait->awaited == 0)
         return false;
     if (wait->until_us == 0) {
         wait->until_us = a->now_us + ORDER_WAIT_US;

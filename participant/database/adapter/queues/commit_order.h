@@ -13,7 +13,6 @@
 #define ORDER_WAIT_US   10000000u
 #define ORDER_REPEAT_US 250000u
 
-void commit_order_peer_up(struct adapter *a, const struct event_peer *peer);
 /* Asks the question ahead of the vote, so that the answer needs no round trip of its own. */
 void commit_order_ask_early(struct adapter *a, struct transaction *t);
 /* Returns whether the commit of `txid` has to wait. The caller must then call again, at best at

@@ -36,7 +36,7 @@ static bool all_yield(const struct adapter *a, node_id node, const struct txid *
         if ((peers.node[i] == node || map_fences_name(context_map(a), peers.node[i], id)) &&
             !node_set_has(&a->adoption->yielding, peers.node[i]))
             return false;
-    return name_query_allows_adoption(a);
+    return true;
 }
 
 enum adoption_state adoption_of_name(const struct adapter *a, node_id node, const struct txid *id)

@@ -47,7 +47,6 @@ struct audit {
     uint32_t term,
         described;         /* The parts date from this term, and `heard` from this cluster file. */
     struct node_set heard; /* These coordinators have sent a current list. */
-    struct node_set unaware; /* These send none. */
 };
 
 static void forget_parts(struct adapter *a)
@@ -97,16 +96,9 @@ static bool follow_map(struct adapter *a)
 /* Only a takeover or a new cluster file replaces a participant. */
 static bool lacks_lists(const struct adapter *a)
 {
-    struct node_set heard = a->audit->heard;
     if (context_map(a) == NULL || (!ownership_has_taken_over(a) && context_map(a)->described == 0))
         return false;
-    node_set_join(&heard, &a->audit->unaware);
-    return !is_current(a) || !name_query_is_quorum(a, &heard);
-}
-
-void audit_peer_up(struct adapter *a, const struct event_peer *peer)
-{
-    node_set_put(&a->audit->unaware, peer->node, (peer->understands & UNDERSTANDS_ORDER) == 0);
+    return !is_current(a) || !name_query_is_quorum(a, &a->audit->heard);
 }
 
 /* A removed participant has used this database if a candidate has its name now. */

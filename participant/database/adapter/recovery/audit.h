@@ -8,7 +8,6 @@
 
 #include "participant/database/adapter/state/context.h"
 
-void audit_peer_up(struct adapter *a, const struct event_peer *peer);
 /* Takes a coordinator's UNCONFIRMED. */
 void audit_hear_list(struct adapter *a, const struct event *e);
 /* Takes a coordinator's answer to NAME_ASK. */

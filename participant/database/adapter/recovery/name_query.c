@@ -3,9 +3,7 @@
 #include "participant/database/adapter/state/ownership.h"
 
 struct name_query {
-    uint64_t named_ms;        /* The Unix time of the youngest name that a transaction has had. */
-    struct node_set released; /* These coordinators take no NAME_ASK. */
-    struct node_set unaware;  /* These do not know that an owner can adopt a branch. */
+    uint64_t named_ms; /* The Unix time of the youngest name that a transaction has had. */
 };
 
 void name_query_track(struct adapter *a, const struct transaction *t)
@@ -149,19 +147,6 @@ bool name_query_read_proof(const struct adapter *a, const struct manifest_entry 
            '\0'; /* It becomes part of a statement. */
 }
 
-void name_query_peer_up(struct adapter *a, const struct event_peer *peer)
-{
-    node_set_put(&a->name_query->released, peer->node,
-                 (peer->understands & UNDERSTANDS_NAMES) == 0);
-    node_set_put(&a->name_query->unaware, peer->node,
-                 (peer->understands & UNDERSTANDS_ADOPTION) == 0);
-}
-
-bool name_query_allows_adoption(const struct adapter *a)
-{
-    return !context_has_coordinator_in(a, &a->name_query->unaware);
-}
-
 void name_query_ask(struct adapter *a, node_id node, const struct txid *id)
 {
     struct msg *m = msg_new(MSG_NAME_ASK, NULL);
@@ -170,14 +155,12 @@ void name_query_ask(struct adapter *a, node_id node, const struct txid *id)
     context_tell_coordinators(a, m);
 }
 
-/* A released coordinator gets no question, and counts as having answered. */
 bool name_query_is_quorum(const struct adapter *a, const struct node_set *heard)
 {
     const struct participant_config *config = participant_config_of(context_core(a));
     int n = 0;
     for (int i = 0; i < config->coordinators; i++)
-        n += node_set_has(heard, config->coordinator[i]) ||
-             node_set_has(&a->name_query->released, config->coordinator[i]);
+        n += node_set_has(heard, config->coordinator[i]);
     return n > config->coordinators / 2;
 }
 

@@ -32,9 +32,6 @@ bool name_query_read_proof(const struct adapter *a, const struct manifest_entry 
 uint32_t name_query_hash_name(const struct adapter *a, node_id node);
 /* Answers NAME_BOUND (rule N5 in coordinator/core/names.c). */
 void name_query_bound(struct adapter *a, const struct event *e);
-void name_query_peer_up(struct adapter *a, const struct event_peer *peer);
-/* Returns false if a coordinator is known not to follow rule N6. */
-bool name_query_allows_adoption(const struct adapter *a);
 /* Sends NAME_ASK to all coordinators. The number of the request is the present term. */
 void name_query_ask(struct adapter *a, node_id node, const struct txid *id);
 bool name_query_is_quorum(const struct adapter *a, const struct node_set *heard);

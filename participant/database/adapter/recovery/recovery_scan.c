@@ -1,5 +1,6 @@
 #include "participant/database/adapter/recovery/recovery_scan.h"
 
+#include "lib/protocol/figures.h"
 #include "lib/base/invariant.h"
 #include "participant/database/adapter/evidence/brief_rows.h"
 #include "participant/database/adapter/evidence/idempotency.h"
@@ -203,6 +204,9 @@ static void report_others(const struct adapter *a, struct status *status)
     for (struct bytes rest = writer_view(&job_scan(scan)->notices); next_problem(&rest, line);)
         if (status->text->len + strlen(line) < STATUS_BYTES)
             writer_format(status->text, "database_notice.%d %s\n", notices++, line);
+    if (job_scan(scan)->lacks_connections)
+        writer_format(status->text, "database_notice." NOTICE_CONNECTIONS " %s\n",
+                      job_scan(scan)->connection_advice);
     writer_format(status->text, "database_prepared %u\n", job_scan(scan)->listed);
 }
 

@@ -59,15 +59,6 @@ void context_tell_coordinators(struct adapter *a, struct msg *m)
     msg_unref(m);
 }
 
-bool context_has_coordinator_in(const struct adapter *a, const struct node_set *nodes)
-{
-    const struct participant_config *config = participant_config_of(context_core(a));
-    for (int i = 0; i < config->coordinators; i++)
-        if (node_set_has(nodes, config->coordinator[i]))
-            return true;
-    return false;
-}
-
 void context_submit(struct adapter *a, struct job *job, struct timer *timer, uint64_t deadline_us)
 {
     timer->kind = TIMER_JOB;

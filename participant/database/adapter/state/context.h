@@ -131,7 +131,6 @@ const char *context_own_name(const struct adapter *a);
 void context_tell_core(struct adapter *a, struct event e);
 /* Takes over the reference to the message. */
 void context_tell_coordinators(struct adapter *a, struct msg *m);
-bool context_has_coordinator_in(const struct adapter *a, const struct node_set *nodes);
 /* Lends the job to the host, and sets the timer that cancels it. */
 void context_submit(struct adapter *a, struct job *job, struct timer *timer, uint64_t deadline_us);
 /* Appends a DATABASE record to `effects`, and frees the body. */

@@ -29,11 +29,21 @@ static const struct sm_state states[] = {
     [TXN_FINISHING] = {"FINISHING", TO(DECIDED) | TO(FINISHING) | TO(FINISHED)},
     [TXN_FINISHED] = {"FINISHED", 0},
 };
-static const struct sm_table table = {"adapter", TXN_FINISHED + 1, states};
+
+static void invariant(const void *machine, int)
+{
+    const struct transaction *t = machine;
+    const bool is_decided = t->state == TXN_DECIDED || t->state == TXN_NOTING;
+    INVARIANT(I5, t->state != TXN_STORING || (t->record != NULL && t->job == NULL));
+    INVARIANT(D2, !is_decided || t->outcome.kind != OUTCOME_NONE);
+    INVARIANT(D9, t->state != TXN_RELEASING || t->outcome.kind != OUTCOME_COMMITTED);
+}
+
+static const struct sm_table table = {"adapter", TXN_FINISHED + 1, states, invariant};
 
 void transaction_move(struct transaction *t, enum transaction_state to)
 {
-    sm_move(&table, &t->state, (int)to, &t->head.txid);
+    sm_move(&table, t, &t->state, (int)to, &t->head.txid);
 }
 
 /* Returns how many branches the operations are, or 0 if they are anything else. */

@@ -1,25 +1,25 @@
 /* The readers of the texts that released versions wrote. */
 #include <stdlib.h>
 
-#include "lib/protocol/causes/released.h"
+#include "lib/protocol/causes/stored_text.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static void read_all(struct bytes text)
 {
-    struct released_suspension s;
-    struct released_loss loss;
+    struct stored_suspension s;
+    struct stored_loss loss;
     struct bytes subject;
     released_connect_cause(text);
     released_lacks_majority(text);
-    released_mentions(text, "p1");
-    released_review(text, &(uint32_t){0});
-    released_history_line(text, &subject);
+    stored_mentions(text, "p1");
+    stored_review(text, &(uint32_t){0});
+    stored_history_line(text, &subject);
     if (subject.len > text.len || released_abort_cause(text).sqlstate[SQLSTATE_BYTES] != '\0')
         abort();
-    if (released_loss(text, &loss) && loss.prefix_len > sizeof loss.prefix)
+    if (stored_loss(text, &loss) && loss.prefix_len > sizeof loss.prefix)
         abort();
-    if (released_suspension(text, &s) &&
+    if (stored_suspension(text, &s) &&
         (s.prefix_len > sizeof s.prefix || s.members > REPLICAS_MAX || s.followers > REPLICAS_MAX))
         abort();
 }
@@ -29,9 +29,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static const char *const valid[] = {
         RELEASED_STATEMENT "2: " RELEASED_SQLSTATE "23505 in statement 1",
-        RELEASED_LOSS_EXACT "2027-01-15T08:00:00.123Z" RELEASED_LOSS_TO "a%27",
-        RELEASED_SUSPENSION "612f" RELEASED_MEMBERS "1,2," RELEASED_FOLLOWERS "3,",
-        RELEASED_REVIEW "17.",
+        STORED_LOSS_EXACT "2027-01-15T08:00:00.123Z" STORED_LOSS_TO "a%27",
+        STORED_SUSPENSION "612f" STORED_MEMBERS "1,2," STORED_FOLLOWERS "3,",
+        STORED_REVIEW "17.",
     };
     for (size_t i = 0; size > 0 && i < sizeof valid / sizeof valid[0]; i++) {
         struct blob *text = blob_join(bytes_of(valid[i], data[0] % (strlen(valid[i]) + 1)),
