@@ -9,8 +9,8 @@ EXTENDED_PACKAGES = spin $(SINK_PACKAGES) $(SERVER_PACKAGES) $(KAFKA_PACKAGES) $
                     mariadb-backup mariadb-client tmux \
                     python3-pip python3-psycopg2 \
                     $(call unless-there,javac,default-jdk-headless)
-LINT_PACKAGES := clang-format clang-tidy shellcheck python3-venv
-DEV_PACKAGES  := $(LINT_PACKAGES) clang libclang-rt-dev gdb
+LINT_PACKAGES := clang-format-22 clang-tidy-22 shellcheck python3-venv
+DEV_PACKAGES  := $(LINT_PACKAGES) clang-22 libclang-rt-22-dev gdb
 
 .PHONY: deps-test deps-test-all deps-dev quick-programs tests test test-all test-release unit scenario integration sim sim-long model \
         model-small mutants planted coverage asan asan-programs ubsan tsan fuzz test-kafka test-page-large test-crashes test-shards check tidy lint format
@@ -254,8 +254,8 @@ $(BUILD)/tests/fuzz/%: $(BUILD)/tests/fuzz/%.o $(ALL_ARCHIVES)
 # The corpus stays in build/fuzz/found, where the next run starts from it.
 fuzz: FUZZERS = $(or $(TEST),$(patsubst tests/fuzz/fuzz_%.c,%,$(wildcard tests/fuzz/fuzz_*.c)))
 fuzz: ## long: fuzz each parser in tests/fuzz for 20 seconds; TEST=NAME for fuzz_NAME.c alone, for 60; SECONDS=n
-	@$(call install-missing,$(PACKAGES) libcmocka-dev clang libclang-rt-dev)
-	@+$(BUILD_NOW) VARIANT=fuzz CC=clang WARN= $(FUZZERS:%=build/fuzz/tests/fuzz/fuzz_%) build/fuzz/tests/fuzz/seeds_codec
+	@$(call install-missing,$(PACKAGES) libcmocka-dev clang-22 libclang-rt-22-dev)
+	@+$(BUILD_NOW) VARIANT=fuzz CC=clang-22 WARN= $(FUZZERS:%=build/fuzz/tests/fuzz/fuzz_%) build/fuzz/tests/fuzz/seeds_codec
 	@mkdir -p $(addprefix build/fuzz/found/,$(FUZZERS) codec gateway)
 	build/fuzz/tests/fuzz/seeds_codec build/fuzz/found/codec
 	split -l 1 tests/fuzz/seeds_gateway.txt build/fuzz/found/gateway/seed

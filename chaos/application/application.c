@@ -31,7 +31,7 @@ struct application {
 
 #define EACH_DATACENTER(dc, a)                                                                     \
     for (int(dc) = 0; (dc) < (a)->scenario->datacenters; (dc)++)                                   \
-        if (((a)->scenario->application.in >> (dc)&1) != 0)
+        if (((a)->scenario->application.in >> (dc) & 1) != 0)
 
 static struct process *instance(const struct application *a, int datacenter)
 {

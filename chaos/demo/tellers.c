@@ -10,7 +10,7 @@
 #define MONEY         1000
 #define LATENCIES_MAX 8192
 
-_Static_assert(EMULATED_DATACENTERS *ACCOUNTS *MONEY == TELLERS_TOTAL, "what the audit expects");
+_Static_assert(EMULATED_DATACENTERS * ACCOUNTS * MONEY == TELLERS_TOTAL, "what the audit expects");
 
 struct teller {
     struct tellers *all;

@@ -183,10 +183,10 @@ static struct line *lines_in_order(const struct history *h)
 
 static const char *f_text(const struct history *h, const struct line *l)
 {
-    static const char *const text[] = {
-        [MICRO_READ] = "read",        [MICRO_APPEND] = "append", [MICRO_WRITE] = "write",
-        [MICRO_CAS] = "cas",          [MICRO_ADD] = "add",       [MICRO_TAKE] = "add-and-get",
-        [MICRO_TRANSFER] = "transfer"};
+    static const char *const text[] = {[MICRO_READ] = "read",        [MICRO_APPEND] = "append",
+                                       [MICRO_WRITE] = "write",      [MICRO_CAS] = "cas",
+                                       [MICRO_ADD] = "add",          [MICRO_TAKE] = "add-and-get",
+                                       [MICRO_TRANSFER] = "transfer"};
     if (l->move != NULL)
         return l->move->import ? "import" : "export";
     if (l->weak == NULL && h->workload == WORKLOAD_LIST)

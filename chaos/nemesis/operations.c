@@ -313,10 +313,7 @@ static void operation_end(struct nemesis *n, struct active *a)
     free(o);
 }
 
-#define OPERATION                                                                                  \
-    {                                                                                              \
-        operation_begin, operation_tick, operation_end                                             \
-    }
+#define OPERATION {operation_begin, operation_tick, operation_end}
 
 const struct deed operation_deeds[FAULT_KINDS] = {
     [FAULT_HANDOVER] = OPERATION,  [FAULT_DRAIN] = OPERATION,   [FAULT_ROLLING_RESTART] = OPERATION,

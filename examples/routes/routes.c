@@ -67,7 +67,7 @@ static assent_status put(assent_txn *t, const char *key, const char *value)
     return status == ASSENT_OK ? tell(t, key, "published", value) : status;
 }
 
-static assent_status delete (assent_txn *t, const char *key)
+static assent_status delete(assent_txn *t, const char *key)
 {
     assent_status status = assent_del(t, key, strlen(key));
     return status == ASSENT_OK ? tell(t, key, "retired", "") : status;
@@ -104,7 +104,7 @@ static assent_status delete_childless(assent_txn *t, const char *key)
         assent_txn_scan(t, from, (size_t)from_len, end, (size_t)end_len, 1, false, &below);
     size_t n = assent_list_size(below);
     assent_list_free(below);
-    return status == ASSENT_OK && n == 0 ? delete (t, key) : status;
+    return status == ASSENT_OK && n == 0 ? delete(t, key) : status;
 }
 
 static assent_status retire(assent_txn *t, void *arg)
@@ -115,7 +115,7 @@ static assent_status retire(assent_txn *t, void *arg)
     assent_status status = assent_txn_get(t, n.endpoint, strlen(n.endpoint), &found);
     assent_list_free(found);
     if (status == ASSENT_OK)
-        status = delete (t, n.endpoint);
+        status = delete(t, n.endpoint);
     if (status == ASSENT_OK)
         status = delete_childless(t, n.service);
     return status == ASSENT_OK ? delete_childless(t, n.tenant) : status;

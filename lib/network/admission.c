@@ -82,7 +82,7 @@ static bool node_check(const struct cluster *cluster, const struct hello *self,
     if (node->role != peer->role)
         return refuse(r, "role of '%s' differs: this node has %s, the peer has %s; " SAME_FILE,
                       peer->name, role_name(node->role), role_name(peer->role));
-    if (!key_check(self, peer, (const uint8_t(*)[NOISE_KEY_BYTES])node->key, node->keys, key, r))
+    if (!key_check(self, peer, (const uint8_t (*)[NOISE_KEY_BYTES])node->key, node->keys, key, r))
         return false;
     if (self->role != ROLE_CLIENT && peer->node == self->node)
         return refuse(r,
@@ -108,7 +108,7 @@ static bool client_check(const struct cluster *cluster, const struct hello *self
     if (peer->node != 0)
         return refuse(r, "client '%s' claims node id %u, but clients have no node id", peer->name,
                       peer->node);
-    return key_check(self, peer, (const uint8_t(*)[NOISE_KEY_BYTES])client->key, client->keys, key,
+    return key_check(self, peer, (const uint8_t (*)[NOISE_KEY_BYTES])client->key, client->keys, key,
                      r);
 }
 

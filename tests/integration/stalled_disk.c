@@ -29,7 +29,7 @@ int fdatasync(int fd)
 ssize_t pwrite(int fd, const void *data, size_t len, off_t at)
 {
     ssize_t (*real)(int, const void *, size_t, off_t) =
-        (ssize_t(*)(int, const void *, size_t, off_t))dlsym(RTLD_NEXT, "pwrite");
+        (ssize_t (*)(int, const void *, size_t, off_t))dlsym(RTLD_NEXT, "pwrite");
     wait_for_disk();
     return real(fd, data, len, at);
 }

@@ -15,7 +15,8 @@ bool replicas_value(const struct machine *m, struct bytes key, char *out, size_t
 void replicas_check(void);
 /* Returns the first value that a query of the machine's tables gives, or 0 if it gives no row.
  * Returns `unreadable` if the query cannot run, for example because a table does not exist yet. */
-__attribute__((format(printf, 3, 4))) uint64_t
-replicas_query(const struct machine *m, uint64_t unreadable, const char *format, ...);
+__attribute__((format(printf, 3, 4))) uint64_t replicas_query(const struct machine *m,
+                                                              uint64_t unreadable,
+                                                              const char *format, ...);
 
 #endif

@@ -134,10 +134,7 @@ static const struct argp_option cluster_options[] = {
     {0},
 };
 
-#define DIGIT(key)                                                                                 \
-    {                                                                                              \
-        NULL, key, "N", OPTION_HIDDEN | OPTION_ARG_OPTIONAL, NULL, 20                              \
-    }
+#define DIGIT(key) {NULL, key, "N", OPTION_HIDDEN | OPTION_ARG_OPTIONAL, NULL, 20}
 
 #define CLUSTER_OPTIONS (sizeof cluster_options / sizeof cluster_options[0])
 

@@ -26,7 +26,7 @@ struct table_text {
     char why[400];
 };
 
-#define NO_CONVERSION ((iconv_t)-1)
+#define NO_CONVERSION ((iconv_t) - 1)
 
 /* ---- lines ---- */
 

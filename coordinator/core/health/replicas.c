@@ -105,7 +105,7 @@ static bool is_slower_than_peers(const struct coordinator *c, const struct map_p
                         (p->replica[i].state == REPLICA_FULL || p->replica[i].member) &&
                         (health_late_seconds(c, p->replica[i].node) >> second & 1) == 0;
         if (punctual < majority_of(p))
-            alone &= (uint8_t) ~(1u << second);
+            alone &= (uint8_t)~(1u << second);
     }
     return health_is_persistent(alone);
 }

@@ -173,7 +173,7 @@ size_t sql_lexer_parameter(struct sql_lexer *x, struct sql_token token)
 bool sql_token_among(struct sql_token token, const char *const *words)
 {
     for (; *words != NULL && token.text.len > 0; words++)
-        if (lower(*token.text.data) == lower((uint8_t) * *words) &&
+        if (lower(*token.text.data) == lower((uint8_t)**words) &&
             sql_token_spells(token, bytes_of_text(*words)))
             return true;
     return false;

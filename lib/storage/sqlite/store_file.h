@@ -33,8 +33,9 @@ struct store_paths {
 };
 
 /* Puts the sentence into `why` and returns `status`. */
-__attribute__((format(printf, 4, 5))) assent_status
-store_file_refuse(assent_status status, char *why, size_t why_size, const char *format, ...);
+__attribute__((format(printf, 4, 5))) assent_status store_file_refuse(assent_status status,
+                                                                      char *why, size_t why_size,
+                                                                      const char *format, ...);
 
 assent_status store_file_paths(struct store_paths *p, const char *dir, char *why, size_t why_size);
 /* Whether a process has the directory open now. False as well if that cannot be found out. */

@@ -10,7 +10,7 @@ struct commit_list {
     struct listed_commit {
         struct commit_id id;
         struct blob *writes; /* owned */
-    } * commit;
+    } *commit;
 };
 
 /* The id that follows every commit at this timestamp. */

@@ -26,7 +26,7 @@ static void append_timestamp(struct writer *w, struct bytes value)
 {
     char utc[32], like[32];
     snprintf(utc, sizeof utc, "%.*s", (int)value.len - 1, (const char *)value.data);
-    const bool early = strncmp(utc, "1971", 4)<0, late = strncmp(utc, "2037", 4)> 0;
+    const bool early = strncmp(utc, "1971", 4) < 0, late = strncmp(utc, "2037", 4) > 0;
     snprintf(like, sizeof like, "%.4s%s", early ? "1972" : late ? "2036" : utc, utc + 4);
     writer_format(w,
                   "(CAST('%s' AS DATETIME(6)) + INTERVAL TIMESTAMPDIFF(SECOND, '%s', "

@@ -8,7 +8,7 @@
 /* Of one key so many are told; and of a value so many bytes. */
 #define TOLD_OF_KEY 16u
 #define TOLD_BYTES  (CONFLICT_VALUE_BYTES + 1)
-_Static_assert(TOLD_OF_KEY *(2 * TOLD_BYTES + 4 * KEY_BYTES_MAX) < RESULTS_BYTES_MAX / 2,
+_Static_assert(TOLD_OF_KEY * (2 * TOLD_BYTES + 4 * KEY_BYTES_MAX) < RESULTS_BYTES_MAX / 2,
                "the conflicts of one key fit");
 /* Keys that are looked at for one answer, so that others do not wait for long. */
 #define LOOK_MAX 1000u

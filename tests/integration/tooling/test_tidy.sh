@@ -3,7 +3,7 @@
 #
 #     tests/integration/tooling/test_tidy.sh BUILD_DIR
 #
-# Needs: clang-format.
+# Needs: clang-format-22.
 . "$(dirname "$0")/../lib.sh"
 
 copy=$WORK/tree
@@ -11,7 +11,7 @@ mkdir "$copy"
 if [ -e .git ]; then git ls-files -z; else # the archive of a release
     find . \( -path ./build -o -path ./demo-cluster -o -path './chaos-*' \) -prune -o -type f -print0
 fi | xargs -0 cp --parents -t "$copy"
-command -v clang-format >/dev/null || make --no-print-directory deps-dev >/dev/null 2>&1
+command -v clang-format-22 >/dev/null || make --no-print-directory deps-dev >/dev/null 2>&1
 export FORMAT_ONLY='lib/base/timers.c lib/base/timers.h' # `make tidy` checks the format of the others.
 ok 'the tree as it is is clean' tests/tidy/tidy "$copy"
 

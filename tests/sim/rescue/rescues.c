@@ -197,7 +197,7 @@ static bool try_rescue(struct disaster *d)
     force_all(d);
     if (rig.sim.now_us < d->gone_us)
         sim_run_for(&rig.sim, d->gone_us - rig.sim.now_us);
-    struct map *m = operator_run_rescue(&d->operator, & d->order);
+    struct map *m = operator_run_rescue(&d->operator, &d->order);
     if (m == NULL)
         return false;
     map_free(d->rescue);
@@ -431,7 +431,7 @@ static void begin(struct disaster *d)
     rig_add_client(&d->client, (int)sim_below(&rig.sim, 3));
     d->client.watch = ledger_client_watch(&d->ledger);
     client_start(&d->client);
-    operator_init(&d->operator, & rig.net, rig.cluster, &rig.cluster->client[1]);
+    operator_init(&d->operator, &rig.net, rig.cluster, &rig.cluster->client[1]);
 }
 
 static void end(struct disaster *d, unsigned recent)

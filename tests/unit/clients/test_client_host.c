@@ -11,7 +11,7 @@
 #if defined __SANITIZE_ADDRESS__ || defined __SANITIZE_THREAD__
 #define SMALL_STACK (size_t)524288 /* their frames are many times as large */
 #else
-#define SMALL_STACK (size_t) PTHREAD_STACK_MIN
+#define SMALL_STACK (size_t)PTHREAD_STACK_MIN
 #endif
 
 /* ---- a program that was away ---- */

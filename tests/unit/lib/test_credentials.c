@@ -15,10 +15,14 @@
 static struct cluster_route route = {"fra", "public.example", 8100};
 static char datacenters[][NAME_BYTES_MAX + 1] = {"ams", "fra", "lhr", "nrt"};
 #define NODE(number, kind, place)                                                                  \
-    {                                                                                              \
-        .id = (number), .name = "n" #number, .role = (kind), .datacenter = (place),                \
-        .host = "h" #number, .port = 7100, .key = {{number}}, .keys = 1                            \
-    }
+    {.id = (number),                                                                               \
+     .name = "n" #number,                                                                          \
+     .role = (kind),                                                                               \
+     .datacenter = (place),                                                                        \
+     .host = "h" #number,                                                                          \
+     .port = 7100,                                                                                 \
+     .key = {{number}},                                                                            \
+     .keys = 1}
 static struct cluster_node nodes[] = {
     NODE(1, ROLE_PARTICIPANT, 0), NODE(2, ROLE_PARTICIPANT, 0), NODE(3, ROLE_PARTICIPANT, 1),
     NODE(4, ROLE_PARTICIPANT, 2), NODE(5, ROLE_PARTICIPANT, 3), NODE(6, ROLE_COORDINATOR, 0),

@@ -499,10 +499,7 @@ static struct rule {
     const char *name;
     int (*check)(void);
 } rules[] = {
-#define RULE(check)                                                                                \
-    {                                                                                              \
-#check, check                                                                              \
-    }
+#define RULE(check) {#check, check}
     RULE(the_first_connection_opens_alone),
     RULE(scans_go_first_and_statements_follow_a_decision),
     RULE(statements_leave_connections_for_decisions),

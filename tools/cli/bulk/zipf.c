@@ -45,7 +45,7 @@ uint64_t zipf_next(const struct zipf *z, struct prng *prng)
     for (;;) {
         double a = z->area_most + fraction(prng) * (z->area_least - z->area_most);
         double x = area_end(z->theta, a), k = floor(x + 0.5);
-        k = k < 1 ? 1 : k > (double)z->n ? (double)z->n : k;
+        k = fmin(fmax(k, 1), (double)z->n);
         if (k - x <= z->sure || a >= area(z->theta, k + 0.5) - pow(k, -z->theta))
             return (uint64_t)k - 1;
     }

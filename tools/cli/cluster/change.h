@@ -24,25 +24,24 @@ enum {
 /* For the option table of a command. */
 #define CHANGE_OPTIONS                                                                             \
     {"yes", CHANGE_OPTION_YES, NULL, 0, "Do not ask for confirmation", 0},                         \
-    {                                                                                              \
-        "dry-run", CHANGE_OPTION_DRY_RUN, NULL, 0, "Show the changes without applying them", 0     \
-    }
+        {"dry-run", CHANGE_OPTION_DRY_RUN, NULL, 0, "Show the changes without applying them", 0}
 
 #define CHANGE_WAIT_OPTION                                                                         \
-    {                                                                                              \
-        "no-wait", CHANGE_OPTION_NO_WAIT, NULL, 0,                                                 \
-            "Return once the cluster has stored the change", 0                                     \
-    }
+    {"no-wait", CHANGE_OPTION_NO_WAIT, NULL, 0, "Return once the cluster has stored the change", 0}
 #define CHANGE_LOSS_OPTION                                                                         \
-    {                                                                                              \
-        "accept-data-loss", CHANGE_OPTION_LOSS, NULL, 0,                                           \
-            "Start a prefix empty if the failed nodes had its only copy", 0                        \
-    }
+    {"accept-data-loss",                                                                           \
+     CHANGE_OPTION_LOSS,                                                                           \
+     NULL,                                                                                         \
+     0,                                                                                            \
+     "Start a prefix empty if the failed nodes had its only copy",                                 \
+     0}
 #define CHANGE_CALLS_OPTION                                                                        \
-    {                                                                                              \
-        "abandon-calls", CHANGE_OPTION_CALLS, NULL, 0,                                             \
-            "Remove a database or a service even if it has unconfirmed parts", 0                   \
-    }
+    {"abandon-calls",                                                                              \
+     CHANGE_OPTION_CALLS,                                                                          \
+     NULL,                                                                                         \
+     0,                                                                                            \
+     "Remove a database or a service even if it has unconfirmed parts",                            \
+     0}
 
 #define CHANGE_STORED "the cluster has stored the change: follow it with 'assent change wait'"
 

@@ -16,12 +16,13 @@ enum { OPTION_LEVEL = 512, OPTION_TOKEN };
      "The consistency level: strong (default), snapshot (as of now), snapshot=TIMESTAMP, "         \
      "session, bounded=MS or eventual",                                                            \
      0},                                                                                           \
-    {                                                                                              \
-        "token", OPTION_TOKEN, "TOKEN", 0,                                                         \
-            "Continue the session with this token; implies --level session unless you give "       \
-            "--level",                                                                             \
-            0                                                                                      \
-    }
+        {"token",                                                                                  \
+         OPTION_TOKEN,                                                                             \
+         "TOKEN",                                                                                  \
+         0,                                                                                        \
+         "Continue the session with this token; implies --level session unless you give "          \
+         "--level",                                                                                \
+         0}
 
 struct command_level {
     bool given;   /* one of the options */

@@ -25,9 +25,7 @@ enum {
      0,                                                                                            \
      "The file for the credentials, or - to print them (default: NAME.credentials)",               \
      0},                                                                                           \
-    {                                                                                              \
-        "dc", CLIENT_OPTION_DC, "NAME", 0, "The datacenter in which the client runs", 0            \
-    }
+        {"dc", CLIENT_OPTION_DC, "NAME", 0, "The datacenter in which the client runs", 0}
 
 struct client_call {
     struct change change;

@@ -12,7 +12,7 @@ struct commit {
     struct change {
         const assent_entry *entry;
         struct writer json; /* empty until a watcher needs it; then kept for the others */
-    } * change;
+    } *change;
 };
 
 struct tap_calls {

@@ -13,7 +13,7 @@ static struct identity {
     unsigned length;
     gnutls_privkey_t key;
     struct identity *earlier;
-} * newest;
+} *newest;
 
 /* These two give an error of GnuTLS, which is negative. */
 static int check_pair(const gnutls_datum_t *cert, const gnutls_datum_t *key)

@@ -97,8 +97,8 @@ void idempotency_release(struct adapter *a, struct transaction *t)
  * next period. From LOG_FACTS on, `which` selects the keys of the period before. */
 static struct txid log_key(const struct sql_id *id, uint64_t ms, uint32_t which)
 {
-    const uint64_t fact[LOG_FACTS] = {
-        [LOG_BODY] = strtoull(id->body, NULL, 16) | 1, [LOG_UNDONE] = 2};
+    const uint64_t fact[LOG_FACTS] = {[LOG_BODY] = strtoull(id->body, NULL, 16) | 1,
+                                      [LOG_UNDONE] = 2};
     uint64_t period_ms = 1;
     while (period_ms < id->keep_ms)
         period_ms *= 2;

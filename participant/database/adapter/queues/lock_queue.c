@@ -52,7 +52,7 @@ struct search {
     struct step {
         struct waits waits;
         uint64_t instance; /* It identifies the waits that have led here. */
-    } * step;
+    } *step;
     struct writer kept;
 };
 
