@@ -10,8 +10,7 @@
 
 #include "chaos/config/scenario.h"
 #include "lib/base/bytes.h"
-#include "lib/system/encoding.h"
-#include "lib/system/file.h"
+#include "lib/system/text_file.h"
 
 #define FILE_BYTES_MAX (1u << 20)
 #define COLUMNS_MAX    257 /* the row's name and 256 datacenters */
@@ -339,25 +338,21 @@ static bool is_whole(struct matrix *m)
     return true;
 }
 
-/* UTF-8, with plain spaces in place of those that spreadsheets put into numbers. */
-static bool to_text(struct matrix *m, const struct writer *file, struct writer *out)
+/* Ends the text with a zero byte, and replaces the spaces that spreadsheets put into numbers. */
+static void normalize_spaces(struct writer *out)
 {
     static const char *const spaces[] = {"\u00a0", "\u202f", "\u2009"};
-    const char *wrong = encoding_to_utf8(bytes_of(file->data, file->len), out);
-    if (wrong != NULL)
-        return refuse(m, "%s", wrong);
     writer_u8(out, '\0');
     char *text = (char *)out->data;
     for (size_t i = 0; i < sizeof spaces / sizeof spaces[0]; i++)
         for (char *at = text; (at = strstr(at, spaces[i])) != NULL;)
             memset(at, ' ', strlen(spaces[i]));
-    return true;
 }
 
 bool rtt_load(const char *path, int datacenters, const char datacenter[][NAME_BYTES_MAX + 1],
               uint32_t *rtt_ms, char *why, unsigned why_size)
 {
-    struct writer file = {0}, text = {0};
+    struct writer text = {};
     struct matrix m = {.path = path,
                        .why = why,
                        .why_size = why_size,
@@ -365,17 +360,16 @@ bool rtt_load(const char *path, int datacenters, const char datacenter[][NAME_BY
                        .datacenter = datacenter,
                        .rtt_ms = rtt_ms};
     bool good = false;
-    if (file_read(path, FILE_BYTES_MAX, "the round-trip matrix", &file, why, why_size)) {
+    if (text_file_read(path, FILE_BYTES_MAX, "the round-trip matrix", &text, why, why_size)) {
         m.given = xcalloc((size_t)(datacenters * datacenters), sizeof *m.given);
         m.field = xcalloc(COLUMNS_MAX, sizeof *m.field);
         m.column = xcalloc(COLUMNS_MAX, sizeof *m.column);
-        good = to_text(&m, &file, &text) && take_text(&m, (const char *)text.data, text.len - 1) &&
-               is_whole(&m);
+        normalize_spaces(&text);
+        good = take_text(&m, (const char *)text.data, text.len - 1) && is_whole(&m);
         free(m.given);
         free(m.field);
         free(m.column);
     }
-    writer_free(&file);
     writer_free(&text);
     return good;
 }

@@ -7,8 +7,8 @@
 #include "chaos/config/application.h"
 #include "chaos/history/reservation.h"
 #include "lib/cluster/cluster.h"
-#include "lib/system/file.h"
 #include "lib/base/text.h"
+#include "lib/system/text_file.h"
 
 #define FILE_BYTES_MAX (1u << 20)
 #define CALM_MS        10000
@@ -483,7 +483,7 @@ bool scenario_load(struct scenario *out, const char *path, const char *rtt_file,
     struct writer text = {0};
     *out = (struct scenario){0};
     name_of_file(path, out->name, sizeof out->name);
-    bool good = file_read(path, FILE_BYTES_MAX, "the scenario", &text, why, why_size) &&
+    bool good = text_file_read(path, FILE_BYTES_MAX, "the scenario", &text, why, why_size) &&
                 load_text_of(out, &text, path, rtt_file, why, why_size);
     writer_free(&text);
     if (!good)

@@ -14,6 +14,8 @@
 #include <unistd.h>
 
 #include "chaos/proxy/link_command.h"
+#include "lib/base/utf8.h"
+#include "lib/cluster/cluster.h"
 
 #define LINKS_MAX  256
 #define HOST_BYTES 256
@@ -56,28 +58,18 @@ static const struct argp_option options[] = {
     {0},
 };
 
-/* "port", "host:port" or "[address]:port"; without a host, `host` stays as it is. */
-static bool address_parse(const char *text, bool host_needed, char host[HOST_BYTES], uint16_t *port)
+/* Reads "port", "host:port" or "[address]:port". Unlike in a cluster file, the port may be 0. */
+static bool listen_address_parse(const char *text, char host[HOST_BYTES], uint16_t *port)
 {
-    const char *colon = strrchr(text, ':'), *digits = colon == NULL ? text : colon + 1;
-    size_t host_bytes = colon == NULL ? 0 : (size_t)(colon - text);
-    char *end;
-    if (*digits < '0' || *digits > '9' || strlen(digits) > 5 || (colon != NULL && host_bytes == 0))
-        return false;
-    unsigned long number = strtoul(digits, &end, 10);
-    if (*end != '\0' || number > 65535 || (host_needed && (number == 0 || colon == NULL)))
-        return false;
-    *port = (uint16_t)number;
-    if (colon == NULL)
-        return true;
-    bool brackets = host_bytes > 2 && text[0] == '[' && text[host_bytes - 1] == ']';
-    text += brackets ? 1 : 0;
-    host_bytes -= brackets ? 2 : 0;
-    if (host_bytes >= HOST_BYTES || (!brackets && memchr(text, ':', host_bytes) != NULL))
-        return false;
-    memcpy(host, text, host_bytes);
-    host[host_bytes] = '\0';
-    return true;
+    char address[HOST_BYTES + sizeof "[]:65535"];
+    snprintf(address, sizeof address, "%s%s", strchr(text, ':') == NULL ? "127.0.0.1:" : "", text);
+    char *colon = strrchr(address, ':');
+    if (colon == NULL || strcmp(colon, ":0") != 0)
+        return cluster_address_parse(address, 0, host, port);
+    uint16_t unused;
+    *colon = '\0';
+    *port = 0;
+    return cluster_address_parse(address, 1, host, &unused);
 }
 
 static void parse_listen(struct args *a, const char *text, struct argp_state *state)
@@ -87,8 +79,7 @@ static void parse_listen(struct args *a, const char *text, struct argp_state *st
     if (a->n > 0 && a->request[a->n - 1].host[0] == '\0')
         argp_error(state, "--listen %s: the previous link has no --to HOST:PORT", text);
     struct request *r = &a->request[a->n++];
-    snprintf(r->listen_host, sizeof r->listen_host, "127.0.0.1");
-    if (!address_parse(text, false, r->listen_host, &r->options.listen_port))
+    if (!listen_address_parse(text, r->listen_host, &r->options.listen_port))
         argp_error(state,
                    "--listen %s: must be PORT or HOST:PORT (write an IPv6 address as in [::1]:1)",
                    text);
@@ -105,7 +96,7 @@ static void parse_of_link(struct request *r, int key, const char *text, struct a
 {
     switch (key) {
     case OPTION_TO:
-        if (!address_parse(text, true, r->host, &r->options.port))
+        if (!cluster_address_parse(text, 0, r->host, &r->options.port))
             argp_error(state, "--to %s: must be HOST:PORT (write an IPv6 address as in [::1]:1)",
                        text);
         break;
@@ -222,9 +213,9 @@ static void console_wait(struct console *c, uint64_t us)
 /* What editors put into text without showing it: a byte-order mark, spaces that do not break. */
 static void tidy_line(struct console *c)
 {
-    static const char mark[] = "\xef\xbb\xbf", space[] = "\u00a0";
-    if (c->lines == 1 && strncmp(c->line, mark, strlen(mark)) == 0)
-        memset(c->line, ' ', strlen(mark));
+    static const char space[] = "\u00a0";
+    const struct bytes line = bytes_of_text(c->line);
+    memset(c->line, ' ', line.len - utf8_without_mark(line).len);
     for (char *at = c->line; (at = strstr(at, space)) != NULL;)
         memset(at, ' ', strlen(space));
 }

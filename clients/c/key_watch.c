@@ -7,9 +7,9 @@
 
 #include "lib/cluster/credentials.h"
 #include "lib/cluster/keys.h"
-#include "lib/system/file.h"
 #include "lib/system/file_stamp.h"
 #include "lib/system/secret_mode.h"
+#include "lib/system/text_file.h"
 #include "lib/wire/armor.h"
 
 /* The application may change its directory. Symbolic links stay unresolved, as they may change. */
@@ -33,7 +33,7 @@ static bool load(const char *path, const struct cluster *cluster, const char *cl
     char why[1024];
     struct stat st;
     struct writer text = {0};
-    bool good = file_read(path, CLUSTER_FILE_BYTES_MAX, "the key", &text, why, sizeof why);
+    bool good = text_file_read(path, CLUSTER_FILE_BYTES_MAX, "the key", &text, why, sizeof why);
     if (good && credentials_recognize(writer_view(&text))) {
         struct credentials *c = xcalloc(1, sizeof *c);
         good = stat(path, &st) == 0 && (secret_mode(st.st_mode) & CREDENTIALS_MODE_REFUSED) == 0 &&

@@ -8,8 +8,8 @@
 #include "clients/c/error.h"
 #include "clients/c/fetch.h"
 #include "lib/cluster/keys.h"
-#include "lib/system/file.h"
 #include "lib/system/secret_mode.h"
+#include "lib/system/text_file.h"
 #include "lib/wire/armor.h"
 
 #define WHY_BYTES 1024u
@@ -25,12 +25,17 @@ static assent_status read_source(const char *source, struct writer *text)
     char why[WHY_BYTES];
     const char *value = secure_getenv(CREDENTIALS_VARIABLE);
     const bool named = value != NULL && strcmp(source, value) == 0;
-    if (in_variable(source) && value != NULL)
+    if (in_variable(source) && value != NULL) {
         writer_raw(text, value, strlen(value));
-    else if (!file_read(source, CLUSTER_FILE_BYTES_MAX,
-                        named ? "the credentials in " CREDENTIALS_VARIABLE : "the cluster file",
-                        text, why, sizeof why))
-        return error_set(ASSENT_CONFIG, "%s%s", why, named ? ". " CREDENTIALS_IF_LOST : "");
+        if (!text_file_accept(source, text, why, sizeof why))
+            return error_set(ASSENT_CONFIG, "%s", why);
+    } else if (!text_file_read(source, CLUSTER_FILE_BYTES_MAX,
+                               named ? "the credentials in " CREDENTIALS_VARIABLE
+                                     : "the cluster file",
+                               text, why, sizeof why)) {
+        return error_set(ASSENT_CONFIG, "%s%s", why,
+                         named && text->len == 0 ? ". " CREDENTIALS_IF_LOST : "");
+    }
     return ASSENT_OK;
 }
 

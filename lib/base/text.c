@@ -3,23 +3,16 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/base/utf8.h"
+
 size_t text_character(struct bytes text, bool lines)
 {
     uint32_t first = text.data[0];
     if (first < 0x80)
         return (first >= 0x20 && first != 0x7f) || (lines && first == '\n') ? 1 : 0;
-    size_t len = first >= 0xf0 ? 4 : first >= 0xe0 ? 3 : 2;
-    if (first < 0xc2 || first > 0xf4 || text.len < len)
-        return 0;
-    uint32_t code = first & (0x7fu >> len);
-    for (size_t i = 1; i < len; i++) {
-        if ((text.data[i] & 0xc0) != 0x80)
-            return 0;
-        code = code << 6 | (text.data[i] & 0x3fu);
-    }
-    static const uint32_t least[] = {[2] = 0xa0, [3] = 0x800, [4] = 0x10000}; /* 0x80..0x9f: C1 */
-    bool surrogate = code >= 0xd800 && code <= 0xdfff;
-    return code < least[len] || surrogate || code > 0x10ffff ? 0 : len;
+    uint32_t code;
+    const size_t len = utf8_character(text, &code);
+    return code < 0xa0 ? 0 : len; /* U+0080 to U+009F are control characters. */
 }
 
 size_t text_shown(struct bytes text)

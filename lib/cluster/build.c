@@ -166,12 +166,6 @@ static void unique_free(struct build *b)
     }
 }
 
-static int hex_digit(char c)
-{
-    const char *digits = "0123456789abcdef", *at = memchr(digits, tolower((unsigned char)c), 16);
-    return at == NULL ? -1 : (int)(at - digits);
-}
-
 const char *cluster_prefix_parse(char *text, struct bytes *prefix)
 {
     uint8_t *out = (uint8_t *)text;
@@ -183,8 +177,9 @@ const char *cluster_prefix_parse(char *text, struct bytes *prefix)
             *out++ = (uint8_t)*at;
         } else if (at[1] == '\\') {
             *out++ = (uint8_t)*at++;
-        } else if (at[1] == 'x' && hex_digit(at[2]) >= 0 && hex_digit(at[3]) >= 0) {
-            *out++ = (uint8_t)(hex_digit(at[2]) << 4 | hex_digit(at[3]));
+        } else if (at[1] == 'x' && at[2] != '\0' &&
+                   bytes_from_hex((char[]){at[2], at[3], 0}, out, 1)) {
+            out++;
             at += 3;
         } else {
             return "has a \"\\\" that begins neither \\xNN nor \\\\";

@@ -8,13 +8,13 @@
 #include "lib/cluster/schema.h"
 #include "lib/cluster/standbys.h"
 #include "lib/protocol/map.h"
-#include "lib/system/file.h"
+#include "lib/system/text_file.h"
 
 struct cluster *cluster_load(const char *path, char *why, size_t why_size)
 {
     struct writer text = {0};
     struct cluster *c = NULL;
-    if (file_read(path, CLUSTER_FILE_BYTES_MAX, "the cluster file", &text, why, why_size))
+    if (text_file_read(path, CLUSTER_FILE_BYTES_MAX, "the cluster file", &text, why, why_size))
         c = cluster_parse((const char *)text.data, text.len, path, why, why_size);
     writer_free(&text);
     return c;

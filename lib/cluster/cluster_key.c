@@ -7,9 +7,9 @@
 
 #include <yaml.h>
 
+#include "lib/base/utf8.h"
 #include "lib/cluster/cluster.h"
 #include "lib/cluster/text.h"
-#include "lib/system/encoding.h"
 
 /* What goes where, in characters. */
 struct place {
@@ -86,14 +86,13 @@ static bool place_behind(yaml_document_t *d, const yaml_node_t *entry, struct pl
     return false;
 }
 
-/* *mark is the length of the byte order mark. After a success, the caller deletes the document. */
-static bool load(struct bytes text, yaml_document_t *d, size_t *mark)
+/* After a success, the caller deletes the document. */
+static bool load(struct bytes text, yaml_document_t *d)
 {
     yaml_parser_t parser;
     struct writer clean = {0};
     unsigned line;
-    bool loaded = encoding_shown(text, mark) == NULL &&
-                  cluster_text_read(text, &clean, &line) == NULL &&
+    bool loaded = cluster_text_read(text, &clean, &line) == NULL &&
                   clean.len > 0 && /* libyaml takes no empty text */
                   yaml_parser_initialize(&parser) != 0;
     if (loaded) {
@@ -120,7 +119,7 @@ static size_t bytes_before(struct bytes text, size_t characters)
     size_t at = 0;
     uint32_t code;
     while (characters-- > 0 && at < text.len) {
-        size_t n = encoding_character(bytes_of(text.data + at, text.len - at), &code);
+        size_t n = utf8_character(bytes_of(text.data + at, text.len - at), &code);
         at += n == 0 ? 1 : n;
     }
     return at;
@@ -138,28 +137,26 @@ bool cluster_key_put(struct bytes text, enum cluster_section section, const char
     char hex[2 * NOISE_KEY_BYTES + 1], entry[2 * NOISE_KEY_BYTES + 32];
     yaml_document_t d;
     struct place p;
-    size_t mark;
-    if (!load(text, &d, &mark))
+    if (!load(text, &d))
         return false;
     const bool found = find_place(&d, cluster_form.section[section], name, &p);
     yaml_document_delete(&d);
     if (!found)
         return false;
-    struct bytes body = bytes_of(text.data + mark, text.len - mark);
-    size_t from = bytes_before(body, p.from), to = bytes_before(body, p.to);
-    while (p.line && from < body.len && memchr("\r\n", body.data[from], 2) == NULL)
+    size_t from = bytes_before(text, p.from), to = bytes_before(text, p.to);
+    while (p.line && from < text.len && memchr("\r\n", text.data[from], 2) == NULL)
         from++;
     to = p.line ? from : to;
-    writer_raw(out, text.data, mark + from);
+    writer_raw(out, text.data, from);
     if (p.line)
-        put_line_end(bytes_of(body.data + from, body.len - from), out);
+        put_line_end(bytes_of(text.data + from, text.len - from), out);
     for (size_t i = 0; p.line && i < p.indent; i++)
         writer_u8(out, ' ');
     bytes_hex(bytes_of(key, NOISE_KEY_BYTES), hex);
     int n = snprintf(entry, sizeof entry, "%s%s%s\"%s\"%s", p.named && !p.line ? ", " : "",
                      p.named ? "keys: " : "", p.list ? "[" : "", hex, p.list ? "]" : "");
     writer_raw(out, entry, (size_t)n);
-    writer_raw(out, body.data + to, body.len - to);
+    writer_raw(out, text.data + to, text.len - to);
     return true;
 }
 
@@ -184,9 +181,8 @@ int cluster_key_find_lost(struct bytes text, const char *name, uint8_t first[NOI
     const size_t skip = strlen(CLUSTER_KEY_LOST);
     const yaml_node_t *label;
     yaml_document_t d;
-    size_t mark;
     bool has_lost = false, has_new = false, has_key = false;
-    if (!load(text, &d, &mark))
+    if (!load(text, &d))
         return 0;
     const yaml_node_t *keys = keys_of_node(&d, name, &label);
     const int n =
@@ -208,8 +204,7 @@ bool cluster_key_put_lost(struct bytes text, const char *name, const uint8_t key
     char hex[2 * NOISE_KEY_BYTES + 1];
     const yaml_node_t *label;
     yaml_document_t d;
-    size_t mark;
-    if (!load(text, &d, &mark))
+    if (!load(text, &d))
         return false;
     const yaml_node_t *keys = keys_of_node(&d, name, &label), *last = keys;
     /* A list without brackets ends only where the next line's first word begins. */
@@ -217,12 +212,11 @@ bool cluster_key_put_lost(struct bytes text, const char *name, const uint8_t key
         last = yaml_document_get_node(&d, keys->data.sequence.items.top[-1]);
     const bool found = keys != NULL && last->end_mark.index > label->end_mark.index;
     if (found) {
-        const struct bytes body = bytes_of(text.data + mark, text.len - mark);
-        const size_t to = bytes_before(body, last->end_mark.index);
+        const size_t to = bytes_before(text, last->end_mark.index);
         bytes_hex(bytes_of(key, NOISE_KEY_BYTES), hex);
-        writer_raw(out, text.data, mark + bytes_before(body, label->end_mark.index));
+        writer_raw(out, text.data, bytes_before(text, label->end_mark.index));
         writer_format(out, ": [\"" CLUSTER_KEY_LOST "%s\", " CLUSTER_KEY_NEW "]", hex);
-        writer_raw(out, body.data + to, body.len - to);
+        writer_raw(out, text.data + to, text.len - to);
     }
     yaml_document_delete(&d);
     return found;

@@ -9,7 +9,7 @@
 
 /* Appends the text, with the key in the entry `name` of `section` (SECTION_NODES or
  * SECTION_CLIENTS): in place of the word `new`, or of `keys` that are not there. False, and nothing
- * appended, if there is no such place or the text is not UTF-8. */
+ * appended, if there is no such place. The text is UTF-8 without a byte order mark. */
 bool cluster_key_put(struct bytes text, enum cluster_section section, const char *name,
                      const uint8_t key[NOISE_KEY_BYTES], struct writer *out);
 

@@ -5,7 +5,6 @@
 #include <unistd.h>
 
 #include "lib/base/text.h"
-#include "lib/system/encoding.h"
 #include "lib/system/file.h"
 #include "lib/system/secret_mode.h"
 #include "lib/wire/armor.h"
@@ -77,18 +76,14 @@ void credentials_write(const struct credentials *c, struct writer *out)
 
 bool credentials_recognize(struct bytes text)
 {
-    struct writer utf8 = {0};
-    const bool is =
-        encoding_to_utf8(text, &utf8) == NULL && armor_begins(PREFIX, writer_view(&utf8));
-    armor_wipe(&utf8);
-    return is;
+    return armor_begins(PREFIX, text);
 }
 
 const char *credentials_wrapping(struct bytes text)
 {
     struct writer utf8 = {0};
     const char *problem = NULL;
-    encoding_to_utf8(text, &utf8);
+    writer_raw(&utf8, text.data, text.len);
     writer_u8(&utf8, 0);
     const char *all = (const char *)utf8.data, *line = strstr(all, PREFIX);
     if (strstr(all, PREFIX_IN_BASE64) != NULL)
@@ -167,12 +162,9 @@ static bool decode(struct bytes data, struct credentials *out)
 
 bool credentials_read(struct bytes text, struct credentials *out)
 {
-    struct writer utf8 = {0}, data = {0};
+    struct writer data = {};
     *out = (struct credentials){0};
-    const bool good = encoding_to_utf8(text, &utf8) == NULL &&
-                      armor_read(PREFIX, writer_view(&utf8), &data) &&
-                      decode(writer_view(&data), out);
-    armor_wipe(&utf8);
+    const bool good = armor_read(PREFIX, text, &data) && decode(writer_view(&data), out);
     armor_wipe(&data);
     return good;
 }

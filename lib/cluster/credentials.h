@@ -38,7 +38,7 @@ void credentials_make(const struct cluster *cluster, const char *client,
                       struct credentials *out);
 /* Appends the line with its line feed. Release the writer with armor_wipe(). */
 void credentials_write(const struct credentials *c, struct writer *out);
-/* Returns whether the text is meant as credentials. It may be in UTF-8, UTF-16 or UTF-32. */
+/* Returns whether the text is meant as credentials. */
 bool credentials_recognize(struct bytes text);
 /* If the text holds credentials inside something else, returns a message, or else NULL. */
 const char *credentials_wrapping(struct bytes text);

@@ -3,7 +3,8 @@
  * the values; the lookalikes explain their errors. */
 #include "lib/cluster/text.h"
 
-#include "lib/system/encoding.h"
+#include "lib/base/utf8.h"
+#include "lib/cluster/stored_text.h"
 
 struct lookalike {
     uint32_t first, last;
@@ -61,7 +62,7 @@ static struct bytes after(struct bytes b, size_t n)
 static size_t blank(struct bytes b)
 {
     uint32_t code;
-    size_t n = b.len == 0 ? 0 : encoding_character(b, &code);
+    size_t n = b.len == 0 ? 0 : utf8_character(b, &code);
     return n > 0 && (code == ' ' || code == '\t' || FIND(spaces, code) != NULL) ? n : 0;
 }
 
@@ -120,7 +121,7 @@ static void take(struct pass *p, size_t n)
 static const char *character(struct pass *p, bool after_blank)
 {
     uint32_t code;
-    size_t n = encoding_character(p->rest, &code);
+    size_t n = utf8_character(p->rest, &code);
     uint8_t c = *p->rest.data;
     bool control = n == 1 && ((c < 0x20 && c != '\t' && c != '\r' && c != '\n') || c == 0x7f);
     if (c == '\r' || c == '\n')
@@ -152,7 +153,7 @@ const char *cluster_text_read(struct bytes text, struct writer *out, unsigned *l
 {
     struct writer utf8 = {0};
     *line = 1;
-    const char *why = encoding_to_utf8(text, &utf8);
+    const char *why = stored_text_decode(text, &utf8);
     struct pass p = {.rest = writer_view(&utf8), .out = out, .line = 1, .between = true};
     while (p.rest.len > 0 && p.rest.data[p.rest.len - 1] == 0x1a) /* how DOS ends a file */
         p.rest.len--;
@@ -171,7 +172,7 @@ const char *cluster_text_read(struct bytes text, struct writer *out, unsigned *l
 static const char *lookalike_at(struct bytes b, size_t *n)
 {
     uint32_t code;
-    *n = encoding_character(b, &code);
+    *n = utf8_character(b, &code);
     const char *says = *n < 2 ? NULL : FIND(spaces, code);
     says = *n < 2 || says != NULL ? says : FIND(others, code);
     *n += *n == 0;

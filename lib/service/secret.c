@@ -6,8 +6,8 @@
 #include <sodium/randombytes.h>
 #include <sodium/utils.h>
 
-#include "lib/system/encoding.h"
 #include "lib/system/file.h"
+#include "lib/system/text_file.h"
 
 #define PREFIX         "whsec_"
 #define NEW_KEY_BYTES  32u
@@ -73,14 +73,11 @@ const char *service_secrets_parse(struct bytes text, struct service_secrets *out
 
 bool service_secrets_load(const char *path, struct service_secrets *out, char *why, size_t why_size)
 {
-    struct writer raw = {0}, text = {0};
-    const char *problem = NULL;
-    const bool read = file_read(path, FILE_BYTES_MAX, "the secret file", &raw, why, why_size);
-    if (read && (problem = encoding_to_utf8(writer_view(&raw), &text)) == NULL)
-        problem = service_secrets_parse(writer_view(&text), out);
+    struct writer text = {};
+    const bool read = text_file_read(path, FILE_BYTES_MAX, "the secret file", &text, why, why_size);
+    const char *problem = read ? service_secrets_parse(writer_view(&text), out) : NULL;
     if (problem != NULL)
         snprintf(why, why_size, "%s: the secret file is not usable: %s", path, problem);
-    writer_free(&raw);
     writer_free(&text);
     return read && problem == NULL;
 }

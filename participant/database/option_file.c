@@ -7,7 +7,7 @@
 #include <strings.h>
 #include <unistd.h>
 
-#include "lib/system/encoding.h"
+#include "lib/base/utf8.h"
 #include "lib/system/file.h"
 
 #define FILE_BYTES_MAX (1024u * 1024u)
@@ -167,22 +167,25 @@ static bool read_lines(struct reading *r, const char *path, char *text)
 
 static bool read_file(struct reading *r, const char *path)
 {
-    struct writer raw = {0}, text = {0};
+    struct writer text = {};
     char *why = r->out->why;
     if (++r->files > FILES_MAX) {
         snprintf(why, sizeof r->out->why, "%.300s: option files include more than %d others", path,
                  FILES_MAX);
         return false;
     }
-    bool good = file_read(path, FILE_BYTES_MAX, "the option file", &raw, why, sizeof r->out->why);
-    /* A password may be in any encoding, so a file that is not Unicode is taken as it is. */
-    if (good && encoding_to_utf8(writer_view(&raw), &text) != NULL) {
-        text.len = 0;
-        writer_raw(&text, raw.data, raw.len);
-    }
+    bool good = file_read(path, FILE_BYTES_MAX, "the option file", &text, why, sizeof r->out->why);
+    /* The server compares a password's bytes, so the file is not decoded. */
+    const size_t len = text.len;
     writer_u8(&text, 0);
-    good = good && read_lines(r, path, (char *)text.data);
-    writer_free(&raw);
+    const struct bytes string = bytes_of_text((char *)text.data);
+    if (good && string.len < len) {
+        snprintf(why, sizeof r->out->why,
+                 "%.300s has zero bytes: convert it, for example with 'iconv -f UTF-16 -t UTF-8'",
+                 path);
+        good = false;
+    }
+    good = good && read_lines(r, path, (char *)text.data + len - utf8_without_mark(string).len);
     writer_free(&text);
     return good;
 }

@@ -2,7 +2,7 @@
  * reading must give the same rows; what is refused has a reason; JSON values are JSON.
  *
  *     clang -fsanitize=fuzzer,address,undefined ... tests/fuzz/fuzz_tables.c tools/import/*.c
- *         lib/system/encoding.c lib/base/bytes.c lib/base/reserve.c
+ *         lib/base/utf8.c lib/base/bytes.c lib/base/reserve.c
  *         -Iinclude -lcsv -ljansson -lm */
 #include <stdio.h>
 #include <stdlib.h>

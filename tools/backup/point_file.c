@@ -6,7 +6,6 @@
 #include "lib/system/utc.h"
 
 #define FORMAT 1
-#define BOM    "\xef\xbb\xbf"
 
 static json_t *position_of(struct bytes lines, uint64_t second_ms)
 {
@@ -76,8 +75,6 @@ json_t *point_file_parse(struct bytes text, char *why, size_t why_size)
     struct point_request request;
     json_error_t error;
     const char *name;
-    if (bytes_has_prefix(text, bytes_of_text(BOM)))
-        text = bytes_of(text.data + strlen(BOM), text.len - strlen(BOM));
     json_t *point = json_loadb(text.len == 0 ? "" : (const char *)text.data, text.len,
                                JSON_REJECT_DUPLICATES, &error);
     json_t *databases = json_object_get(point, "databases"), *database;

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/base/utf8.h"
 #include "lib/protocol/hlc.h"
-#include "lib/system/encoding.h"
 #include "lib/system/utc.h"
 #include "lib/base/text.h"
 
@@ -72,7 +72,7 @@ void command_json_write(const char *text)
         n = b.data[i] < 0x7f ? 1 : text_shown(rest);
         if (n > 0)
             continue;
-        n = encoding_character(rest, &code);
+        n = utf8_character(rest, &code);
         if (n == 0) /* Jansson writes only UTF-8. */
             abort();
         fwrite(b.data + from, 1, i - from, stdout);

@@ -5,24 +5,22 @@
 #include <errno.h>
 #include <iconv.h>
 
-#include "lib/system/encoding.h"
+#include "lib/base/utf8.h"
 
 #define CHUNK_BYTES (64u * 1024u)
 /* UTF-8 takes at most 3 bytes for one of UTF-16, or of a code page */
-#define GROWTH         4u
-#define UTF8_BYTES_MAX 4u
+#define GROWTH 4u
 
 struct table_text {
     FILE *file;
     const char *encoding; /* asked for */
-    iconv_t convert;      /* NO_CONVERSION: UTF-8 */
+    iconv_t convert;      /* It is NO_CONVERSION until the file has begun. */
     bool begun, ended;
     struct writer raw;  /* read, not decoded */
     struct writer text; /* decoded */
     size_t taken;       /* of text */
     uint64_t bytes, line, column;
     bool after_cr;
-    bool wide; /* characters of more than one byte were seen */
     char why[400];
 };
 
@@ -89,7 +87,7 @@ void table_text_rewind(struct table_text *t)
 {
     rewind(t->file);
     convert_end(t);
-    t->begun = t->ended = t->after_cr = t->wide = false;
+    t->begun = t->ended = t->after_cr = false;
     t->raw.len = t->text.len = t->taken = 0;
     t->bytes = 0;
     t->line = t->column = 1;
@@ -131,24 +129,19 @@ static void drop(struct writer *w, size_t n)
 
 static void begin(struct table_text *t)
 {
-    size_t mark;
-    const char *shown = encoding_shown(writer_view(&t->raw), &mark);
-    const char *encoding = mark > 0 || t->encoding == NULL ? shown : t->encoding;
-    t->begun = true;
+    const char *encoding = t->encoding != NULL ? t->encoding : "UTF-8";
     for (size_t i = 0; i < sizeof no_texts / sizeof no_texts[0]; i++)
         if (begins(t, no_texts[i].begin, no_texts[i].len)) {
             snprintf(t->why, sizeof t->why, "the file is not text; it is %s", no_texts[i].what);
             return;
         }
-    drop(&t->raw, mark);
+    const struct bytes unmarked = utf8_without_mark(writer_view(&t->raw));
     for (size_t i = 0; i < sizeof markup / sizeof markup[0]; i++)
-        if (begins(t, markup[i], strlen(markup[i]))) {
+        if (bytes_has_prefix(unmarked, bytes_of_text(markup[i]))) {
             snprintf(t->why, sizeof t->why,
                      "the file is an HTML, XML or RTF document; save the table as CSV");
             return;
         }
-    if (encoding == NULL)
-        return;
     t->convert = iconv_open("UTF-8", encoding);
     if (t->convert == NO_CONVERSION)
         snprintf(t->why, sizeof t->why,
@@ -160,44 +153,10 @@ static void begin(struct table_text *t)
 
 bool table_text_holds(struct bytes b)
 {
-    uint32_t code;
-    for (size_t n; b.len > 0; b = bytes_of(b.data + n, b.len - n)) {
-        n = b.data[0] == 0 ? 0 : encoding_character(b, &code);
-        if (n == 0)
-            return false;
-    }
-    return true;
+    return utf8_span(b) == b.len;
 }
 
-static void decode_utf8(struct table_text *t)
-{
-    const uint8_t *data = t->raw.data;
-    uint32_t code;
-    size_t n = 0, len = 1;
-    while (n < t->raw.len && len > 0) {
-        len = 1;
-        if (data[n] == 0 || data[n] >= 0x80) {
-            len = data[n] == 0 ? 0 : encoding_character(bytes_of(data + n, t->raw.len - n), &code);
-            t->wide |= len > 1;
-        }
-        n += len;
-    }
-    writer_raw(&t->text, data, n);
-    bool cut = len == 0 && !t->ended && data[n] != 0 && t->raw.len - n < UTF8_BYTES_MAX;
-    if (len == 0 && data[n] == 0)
-        snprintf(t->why, sizeof t->why,
-                 "the text contains a zero byte; remove it, or name the file's encoding with "
-                 "--encoding");
-    else if (len == 0 && !cut)
-        snprintf(t->why, sizeof t->why, "the byte 0x%02x is not UTF-8: %s", data[n],
-                 t->wide ? "the preceding text is valid, so mend this place, or name the file's "
-                           "encoding with "
-                           "--encoding"
-                         : "name the file's encoding, as in --encoding windows-1252");
-    drop(&t->raw, n);
-}
-
-static void decode_other(struct table_text *t)
+static void decode(struct table_text *t)
 {
     writer_reserve(&t->text, GROWTH * t->raw.len + GROWTH);
     char *in = (char *)t->raw.data, *out = (char *)t->text.data + t->text.len;
@@ -210,13 +169,14 @@ static void decode_other(struct table_text *t)
     const uint8_t *zero = memchr(t->text.data + t->text.len, 0, len - t->text.len);
     if (zero != NULL)
         snprintf(t->why, sizeof t->why,
-                 "the text contains a zero character; remove it, or name the file's encoding with "
-                 "--encoding");
+                 "the text contains a zero byte; remove it, or name the file's encoding, as in "
+                 "--encoding UTF-16LE");
     else if (error == EILSEQ || (error == EINVAL && t->ended))
-        snprintf(t->why, sizeof t->why,
-                 "the byte 0x%02x is invalid in this encoding; name the file's actual encoding "
-                 "with --encoding",
-                 (uint8_t)*in);
+        snprintf(
+            t->why, sizeof t->why,
+            "the byte 0x%02x is not %.80s; correct this place, or name the file's encoding, as "
+            "in --encoding windows-1252 or --encoding UTF-16",
+            (uint8_t)*in, t->encoding != NULL ? t->encoding : "UTF-8");
     t->text.len = zero != NULL ? (size_t)(zero - t->text.data) : len;
     drop(&t->raw, t->raw.len - in_left);
 }
@@ -237,8 +197,11 @@ static void read_on(struct table_text *t)
     if (!t->begun)
         begin(t);
     /* A file that fills its last chunk ends with an empty read, and iconv may hold a character. */
-    if (t->why[0] == '\0' && (t->raw.len > 0 || t->convert != NO_CONVERSION))
-        (t->convert == NO_CONVERSION ? decode_utf8 : decode_other)(t);
+    if (t->why[0] == '\0')
+        decode(t);
+    if (!t->begun)
+        t->taken = t->text.len - utf8_without_mark(writer_view(&t->text)).len;
+    t->begun = true;
 }
 
 /* ---- taking ---- */

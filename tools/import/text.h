@@ -21,8 +21,8 @@ bool table_lines_have(const struct table_lines *lines, uint64_t line);
 
 struct table_text;
 
-/* Borrows both. The encoding is a name that iconv knows; NULL: UTF-8, or what the file's beginning
- * says for certain, as a byte-order mark does. Such a mark is no part of the text. */
+/* Borrows both. The encoding is a name that iconv knows; NULL means UTF-8. A byte order mark is
+ * not part of the text. */
 struct table_text *table_text_open(FILE *file, const char *encoding);
 void table_text_close(struct table_text *t);
 /* Begins the file again, which must be one that can. */

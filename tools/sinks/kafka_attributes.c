@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/system/encoding.h"
+#include "lib/base/utf8.h"
 
 static struct bytes after(struct bytes b, size_t n)
 {
@@ -32,7 +32,7 @@ void attribute_type(struct bytes type, struct writer *out)
         type = bytes_of_text("assent.event");
     while (type.len > 0) {
         uint32_t code = 0;
-        size_t n = encoding_character(type, &code);
+        size_t n = utf8_character(type, &code);
         if (n > 0 && is_allowed(code)) {
             writer_raw(out, type.data, n);
         } else {

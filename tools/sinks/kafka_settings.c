@@ -4,8 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/system/encoding.h"
-#include "lib/system/file.h"
+#include "lib/system/text_file.h"
 #include "tools/common/fail.h"
 
 #define FILE_BYTES_MAX (1024u * 1024u)
@@ -55,20 +54,16 @@ static bool add_line(struct settings *s, char *line)
 int settings_add_file(struct settings *s, const char *path)
 {
     char why[512];
-    struct writer raw = {0}, text = {0};
+    struct writer text = {};
     int rc = 0;
-    if (!file_read(path, FILE_BYTES_MAX, "a file of settings", &raw, why, sizeof why))
+    if (!text_file_read(path, FILE_BYTES_MAX, "a file of settings", &text, why, sizeof why))
         rc = command_fail(EX_CONFIG, "kafka: --set-file: %s", why);
-    const char *wrong = rc == 0 ? encoding_to_utf8(writer_view(&raw), &text) : NULL;
-    if (wrong != NULL)
-        rc = command_fail(EX_CONFIG, "kafka: --set-file: %s: %s", path, wrong);
     writer_u8(&text, 0);
     char *rest = (char *)text.data;
     for (int line = 1; rc == 0 && rest != NULL; line++)
         if (!add_line(s, strsep(&rest, "\n")))
             rc = command_fail(EX_CONFIG, "kafka: --set-file: line %d of %s is not NAME=VALUE", line,
                               path);
-    writer_free(&raw);
     writer_free(&text);
     return rc;
 }

@@ -166,11 +166,13 @@ check 'client init makes a key' 0 '^bob: .*two/bob.key' '' client init --cluster
 verdict 'for bob alone' "$([ "$(stat -c %a two/bob.key)" = 600 ] &&
     grep -qE 'bob, keys: \["[0-9a-f]{64}"\], grants: ' two/next.yaml; echo $?)" "$(cat two/next.yaml)"
 iconv -f UTF-8 -t UTF-16 before.yaml >wide.yaml
-check 'where a key cannot be written it is told' 73 '' 'write it yourself, for late-p: keys: \["[0-9a-f]{64}"\]' \
+check 'a cluster file in UTF-16 is refused with the conversion' 78 '' 'wide.yaml:1: .*iconv -f ENCODING -t UTF-8' \
     node init --cluster wide.yaml late-p elsewhere
+check 'where a key cannot be written it is told' 73 '' 'write it yourself, for late-p: keys: \["[0-9a-f]{64}"\]' \
+    node init --cluster <(cat before.yaml) late-p elsewhere
 key=$(grep -oE '"[0-9a-f]{64}"' err)
-sed "s/\[new\]/[$key]/" before.yaml | iconv -f UTF-8 -t UTF-16 >wide.yaml
-check 'and written by hand it is as good' 0 '^late-p' '' node init --cluster wide.yaml late-p elsewhere
+{ printf '\xef\xbb\xbf' && sed "s/\[new\]/[$key]/; s/\$/\r/" before.yaml; } >windows.yaml
+check 'and written by hand on Windows it is as good' 0 '^late-p' '' node init --cluster windows.yaml late-p elsewhere
 
 check 'init makes the cluster of this test' 0 'assent up' '' init c --base-port "$port"
 verdict 'lost replicas will be dropped in it' "$(grep -q '^  lease: 1200ms$' c/cluster.yaml; echo $?)"
@@ -309,8 +311,10 @@ printf 'put "file key" \\x41\\x00\\xff # a comment\n\nadd dc2/n -3; get dc2/a\n'
 check 'txn reads operations from a file' 0 '^dc2/a = 2$' '' txn -f ops
 check 'keys with spaces and any bytes' 0 '^file key.A\\x00\\xff$' '' scan 'file key'
 printf 'put a 1\nput b\n' >ops
-{ printf '\xff\xfe'; printf 'put dc2/ü 1\r\nget dc2/n\r\n' | iconv -f UTF-8 -t UTF-16LE; } >ops16
-check 'and from one that Windows saved' 0 '^dc2/n = -3$' '' txn -f ops16
+printf '\xef\xbb\xbfput dc2/ü 1\r\nget dc2/n\r\n' >windows-ops
+check 'and from one that Windows saved' 0 '^dc2/n = -3$' '' txn -f windows-ops
+iconv -f UTF-8 -t UTF-16 ops >ops16
+check 'a file in UTF-16 is refused with the conversion' 64 '' 'ops16:1: .*iconv -f ENCODING -t UTF-8' txn -f ops16
 check 'a mistake in the file is named by its line' 64 '' 'ops: line 2: .*put KEY VALUE' txn -f ops
 check 'a file that is not there' 66 '' 'nofile' txn -f nofile
 txid=$("$bin/assent" put outcome x | cut -d' ' -f2)

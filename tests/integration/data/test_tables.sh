@@ -53,8 +53,8 @@ semicolons | tr ';' '|' >bars.csv
 sed '/and$/!s/$/,/' table.csv >empty-column.csv
 sed '/^last/a\\n,,,' table.csv >empty-rows.csv
 form utf-8-mark
-form utf-16-mark
-form utf-16
+form utf-16-mark --encoding UTF-16
+form utf-16 --encoding UTF-16BE
 form code-page --encoding ISO-8859-16
 form semicolons
 form sep-line
@@ -81,7 +81,7 @@ refuses() { # SENTENCE REGEX ARGUMENTS...
     shift 2
     fails "$sentence" 65 "$regex" load --prefix dc1/refused/ "$@"
 }
-refuses 'a code page is asked for' 'line 2: .*0xfc is not UTF-8: .*--encoding' <(printf 'id,name\n1,M\xfcller\n')
+refuses 'a code page is asked for' 'line 2: .*0xfc is not UTF-8; .*--encoding' <(printf 'id,name\n1,M\xfcller\n')
 refuses 'a title is named' 'line 3: .*--skip' title-and-total.csv
 refuses 'a total is named' 'line 8: .*a total.*--skip 8' --skip 1-2 title-and-total.csv
 refuses 'two columns of one name are' "columns 2 and 3 are both named 'x'" <(printf 'id,x,x\n1,2,3\n')

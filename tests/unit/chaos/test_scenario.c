@@ -493,8 +493,8 @@ static void a_matrix_may_be_saved_as_people_and_spreadsheets_do(void **state)
         fprintf(file, "%c%c", *c, 0);
     fclose(file);
     uint32_t rtt_ms[9];
-    assert_true(rtt_load(f->matrix, 3, names, rtt_ms, f->why, sizeof f->why));
-    assert_memory_equal(rtt_ms, want, sizeof want);
+    assert_false(rtt_load(f->matrix, 3, names, rtt_ms, f->why, sizeof f->why));
+    assert_contains(f->why, "iconv -f ENCODING -t UTF-8");
 }
 
 static void the_matrix_of_the_command_line_takes_the_place_of_the_scenarios(void **state)
@@ -537,7 +537,7 @@ static void every_mistake_in_a_matrix_is_told_with_its_line(void **state)
         {",ams,fra,ams\n", 1, "\"ams\" is there twice"},
         {",ams,fra,lhr\nams,,1,2\nams,,1,2\n", 3, "\"ams\" is there twice"},
         {",ams,fra,lhr\nams,,1,2\n", 2, "the file ends without a round trip from fra to ams"},
-        {"\xff\xfe", 0, "no line names"},
+        {",ams,fra,lhr\n\xff\xfe", 2, "the text is not UTF-8"},
         {"", 0, "no line names the datacenters"},
         {"ams\n", 1, "no line names the datacenters"},
         {",ams,fra,lhr\nams,,\"1,234\",1\n", 2, "may be 1.234 or 1234 milliseconds"},

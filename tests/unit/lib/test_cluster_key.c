@@ -62,11 +62,10 @@ static const struct {
      FILE_WITH("  # gr\xfc\xdf\n  - {" P2 ", keys: [" MADE "]}\n")},
 };
 
-/* The text with other line ends, and perhaps a byte-order mark. */
-static struct writer saved(const char *text, const char *mark, const char *line_end)
+/* The text with other line ends. */
+static struct writer saved(const char *text, const char *line_end)
 {
     struct writer w = {0};
-    writer_raw(&w, mark, strlen(mark));
     for (const char *c = text; *c != '\0'; c++)
         writer_raw(&w, *c == '\n' ? line_end : c, *c == '\n' ? strlen(line_end) : 1);
     return w;
@@ -80,9 +79,9 @@ static bool put(struct bytes text, enum cluster_section section, const char *nam
     return cluster_key_put(text, section, name, key, out);
 }
 
-static void check(const char *before, const char *after, const char *mark, const char *line_end)
+static void check(const char *before, const char *after, const char *line_end)
 {
-    struct writer from = saved(before, mark, line_end), wanted = saved(after, mark, line_end);
+    struct writer from = saved(before, line_end), wanted = saved(after, line_end);
     struct writer got = {0};
     char why[512];
     if (!put(writer_view(&from), SECTION_NODES, "p2", &got))
@@ -105,9 +104,9 @@ static void a_key_is_put_where_it_belongs_and_all_else_stays(void **state)
 {
     (void)state;
     for (size_t i = 0; i < sizeof good / sizeof *good; i++) {
-        check(good[i].before, good[i].after, "", "\n");
-        check(good[i].before, good[i].after, "\xef\xbb\xbf", "\r\n");
-        check(good[i].before, good[i].after, "", "\r");
+        check(good[i].before, good[i].after, "\n");
+        check(good[i].before, good[i].after, "\r\n");
+        check(good[i].before, good[i].after, "\r");
     }
 }
 
@@ -151,17 +150,13 @@ static void a_key_to_be_made_is_written_as_that(void **state)
 static void no_place_is_no_place(void **state)
 {
     (void)state;
-    struct writer out = {0}, wide = {0};
+    struct writer out = {0};
     const char *text = good[0].before;
     assert_false(put(bytes_of_text(text), SECTION_NODES, "p", &out));    /* has one */
     assert_false(put(bytes_of_text(text), SECTION_NODES, "p3", &out));   /* is not there */
     assert_false(put(bytes_of_text(text), SECTION_CLIENTS, "p2", &out)); /* not there */
     assert_false(put(bytes_of_text("nodes: ["), SECTION_NODES, "p2", &out));
     assert_false(put(bytes_of_text(""), SECTION_NODES, "p2", &out));
-    for (const char *c = text; *c != '\0'; c++)
-        writer_u16(&wide, (uint16_t)(uint8_t)*c);
-    assert_false(put(writer_view(&wide), SECTION_NODES, "p2", &out));
-    writer_free(&wide);
     writer_free(&out);
 }
 

@@ -97,21 +97,16 @@ static void they_name_the_coordinators_and_participants_of_three_datacenters(voi
     assert_int_equal(back.node[3].port, 8100);
 }
 
-static void they_may_be_quoted_wrapped_or_in_utf16(void **state)
+static void they_may_be_quoted_or_wrapped(void **state)
 {
     (void)state;
-    struct writer wrapped = {0}, wide = {0};
-    writer_format(&wrapped, "\xef\xbb\xbf\r\n  \"");
-    writer_u16(&wide, 0xfeff);
-    for (size_t i = 0; i < line.len; i++) {
+    struct writer wrapped = {};
+    writer_format(&wrapped, "\r\n  \"");
+    for (size_t i = 0; i < line.len; i++)
         writer_format(&wrapped, "%c%s", line.data[i], i % 64 == 63 ? "\r\n  " : "");
-        writer_u16(&wide, line.data[i]);
-    }
     writer_format(&wrapped, "\"");
     assert_reads_as_made(&wrapped);
-    assert_reads_as_made(&wide);
     armor_wipe(&wrapped);
-    armor_wipe(&wide);
 }
 
 static void a_cut_or_changed_line_is_refused(void **state)
@@ -174,7 +169,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(armor_keeps_data_of_every_length),
         cmocka_unit_test(they_name_the_coordinators_and_participants_of_three_datacenters),
-        cmocka_unit_test(they_may_be_quoted_wrapped_or_in_utf16),
+        cmocka_unit_test(they_may_be_quoted_or_wrapped),
         cmocka_unit_test(a_cut_or_changed_line_is_refused),
         cmocka_unit_test(impossible_nodes_are_refused_despite_a_good_checksum),
         cmocka_unit_test(a_line_is_not_taken_for_a_file_name_or_shown),

@@ -354,17 +354,22 @@ static void bad_csv_is_named_by_row_and_line(void **state)
 
 /* ---- encodings ---- */
 
-static void text_is_decoded_as_its_beginning_says(void **state)
+static void text_is_utf8_unless_an_option_names_its_encoding(void **state)
 {
     (void)state;
     static const char wanted[] = "1:2 \xc3\xbc=1\n";
     const struct rows_options *o = OPTIONS(.value_column = "v");
-    gives(o, TEXT("\xff\xfek\0,\0v\0\n\0\xfc\0,\0001\0"), wanted);
-    gives(o, TEXT("\xfe\xff\0k\0,\0v\0\n\0\xfc\0,\0001"), wanted);
-    gives(o, TEXT("k\0,\0v\0\n\0\xfc\0,\0001\0"), wanted);
+    const struct rows_options *wide = OPTIONS(.value_column = "v", .encoding = "UTF-16");
+    const struct rows_options *little = OPTIONS(.value_column = "v", .encoding = "UTF-16LE");
+    gives(wide, TEXT("\xff\xfek\0,\0v\0\n\0\xfc\0,\0001\0"), wanted);
+    gives(wide, TEXT("\xfe\xff\0k\0,\0v\0\n\0\xfc\0,\0001"), wanted);
+    gives(little, TEXT("\xff\xfek\0,\0v\0\n\0\xfc\0,\0001\0"), wanted);
+    gives(little, TEXT("k\0,\0v\0\n\0\xfc\0,\0001\0"), wanted);
+    refused(o, TEXT("\xff\xfek\0,\0v\0\n\0"), "0:1", "--encoding UTF-16");
+    refused(o, TEXT("k\0,\0v\0\n\0"), "0:1", "--encoding UTF-16LE");
     gives(OPTIONS(.value_column = "v", .encoding = "windows-1252"), TEXT("k,v\n\xfc,1"), wanted);
     refused(o, TEXT("k,v\n\xfc,1\n"), "1:2", "--encoding windows-1252");
-    refused(o, TEXT("k,v\n\xc3\xbc,1\na,\xfc\n"), "2:3", "mend this place");
+    refused(o, TEXT("k,v\n\xc3\xbc,1\na,\xfc\n"), "2:3", "correct this place");
     refused(o, TEXT("k,v\na,\xed\xa0\x80\n"), "1:2", "not UTF-8");
     refused(o, TEXT("k,v\na,1\0\n"), "1:2", "a zero byte");
     refused(o, TEXT("PK\x03\x04..."), "0:1", "a workbook");
@@ -662,8 +667,8 @@ static void tables_may_cross_the_edges_of_buffers_anywhere(void **state)
     (void)state;
     slides(OPTIONS(.value_column = "v"), BYTES("k,v\r\na,"), BYTES("x"),
            BYTES("\r\nb,\"\"\"\r\n😀\"\r\nc,é"), "1:2 a=", "\n2:3 b=\"\r\n😀\n3:5 c=é\n");
-    slides(OPTIONS(.value_column = "v"), BYTES("\xff\xfek\0,\0v\0\n\0a\0,\0"), BYTES("x\0"),
-           BYTES("\x3d\xd8\x00\xde\r\0\n\0"), "1:2 a=", "😀\n");
+    slides(OPTIONS(.value_column = "v", .encoding = "UTF-16"), BYTES("\xff\xfek\0,\0v\0\n\0a\0,\0"),
+           BYTES("x\0"), BYTES("\x3d\xd8\x00\xde\r\0\n\0"), "1:2 a=", "😀\n");
     /* This encoding holds a letter back, because an accent may follow. */
     slides(OPTIONS(.value_column = "v", .encoding = "windows-1258"), BYTES("k,v\na,"), BYTES("x"),
            BYTES("a"), "1:2 a=", "a\n");
@@ -708,7 +713,7 @@ int main(void)
         cmocka_unit_test(a_duplicate_of_a_guessed_key_is_found_after_a_million_rows),
         cmocka_unit_test(text_that_is_no_table_is_refused),
         cmocka_unit_test(bad_csv_is_named_by_row_and_line),
-        cmocka_unit_test(text_is_decoded_as_its_beginning_says),
+        cmocka_unit_test(text_is_utf8_unless_an_option_names_its_encoding),
         cmocka_unit_test(a_key_that_is_too_long_with_its_prefix_is_refused),
         cmocka_unit_test(a_value_over_a_mebibyte_is_refused),
         cmocka_unit_test(json_keeps_its_numbers_as_written),

@@ -20,6 +20,7 @@
 #include "lib/cluster/write.h"
 #include "lib/system/clock.h"
 #include "lib/system/file.h"
+#include "lib/system/text_file.h"
 #include "tools/backup/copy.h"
 #include "tools/backup/keeper.h"
 #include "tools/cli/subcommands.h"
@@ -327,7 +328,8 @@ static void active_cluster_file(const struct backup_call *own, struct writer *ou
     } else if (view->map->text != NULL) {
         origin_strip(blob_bytes(view->map->text), out);
     } else if (stat(path, &about) != 0 || !S_ISREG(about.st_mode) ||
-               !file_read(path, CLUSTER_FILE_BYTES_MAX, "the cluster file", out, why, sizeof why) ||
+               !text_file_read(path, CLUSTER_FILE_BYTES_MAX, "the cluster file", out, why,
+                               sizeof why) ||
                credentials_recognize(writer_view(out))) {
         out->len = 0; /* A pipe, for example, cannot be read twice. */
         cluster_text(view->cluster, out);

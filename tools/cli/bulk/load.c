@@ -66,9 +66,7 @@ static const struct argp_option options[] = {
      "The column separator: one character, or 'tab' (default: detect a comma, semicolon, tab or |)",
      0},
     {"encoding", OPTION_ENCODING, "NAME", 0,
-     "The character encoding, such as windows-1252 (default: UTF-8, unless the file has a "
-     "byte-order mark)",
-     0},
+     "The character encoding, such as windows-1252 or UTF-16 (default: UTF-8)", 0},
     {"skip", OPTION_SKIP, "LINES", 0,
      "Skip these lines of a table, such as titles or totals (example: 1-2,90)", 0},
     {"keep", OPTION_KEEP, "LINES", 0, "Load these lines even if they do not look like data", 0},

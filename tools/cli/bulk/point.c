@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "lib/system/file.h"
+#include "lib/system/text_file.h"
 #include "tools/backup/chain.h"
 #include "tools/backup/point_file.h"
 #include "tools/backup/reorder.h"
@@ -48,7 +49,8 @@ static int load(const struct command_call *call, const char *path, json_t **out)
 {
     struct writer text = {0};
     char why[1024];
-    const bool read = file_read(path, POINT_FILE_BYTES_MAX, "the point", &text, why, sizeof why);
+    const bool read =
+        text_file_read(path, POINT_FILE_BYTES_MAX, "the point", &text, why, sizeof why);
     *out = read ? point_file_parse(writer_view(&text), why, sizeof why) : NULL;
     writer_free(&text);
     if (!read)

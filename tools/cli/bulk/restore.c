@@ -6,6 +6,7 @@
  *      unless somebody says otherwise
  *   3. the loss is recorded, and what differs is written. So an interrupted command is run again
  *   4. it is compared again: only when nothing differs all is there */
+#include "lib/system/file.h"
 #include "tools/backup/compare.h"
 
 #include <inttypes.h>
@@ -245,8 +246,13 @@ static int read_settings(struct restore_call *own)
     const struct backup *b = chain_backup(own->chain, 0);
     char path[PATH_MAX], why[1024] = "the backup has no cluster file";
     snprintf(path, sizeof path, "%s/%s/" SHELF_CLUSTER_FILE, own->shelf.path, own->name);
-    if (b->has_cluster_file && shelf_check_cluster_file(&own->shelf, own->name, b, why, sizeof why))
-        own->saved = cluster_load(path, why, sizeof why);
+    /* The backup has the text of a stored map, which need not be UTF-8. */
+    struct writer text = {};
+    if (b->has_cluster_file &&
+        shelf_check_cluster_file(&own->shelf, own->name, b, why, sizeof why) &&
+        file_read(path, CLUSTER_FILE_BYTES_MAX, "the cluster file", &text, why, sizeof why))
+        own->saved = cluster_parse((const char *)text.data, text.len, path, why, sizeof why);
+    writer_free(&text);
     if (own->saved != NULL || !own->settings)
         return 0;
     return command_fail(EX_DATAERR, "restore: nothing is changed; leave out --settings: %s", why);

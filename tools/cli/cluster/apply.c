@@ -1,9 +1,9 @@
 /* `assent apply`: activates a cluster file that a person has edited. */
+#include "lib/system/text_file.h"
 #include "tools/cli/subcommands.h"
 
 #include <sys/stat.h>
 
-#include "lib/system/file.h"
 #include "tools/cli/cluster/change.h"
 #include "tools/cli/cluster/history.h"
 #include "tools/common/show.h"
@@ -21,9 +21,10 @@ static int read_file(struct change *c, const char *file)
 {
     char why[512];
     struct writer text = {0};
-    int rc = file_read(file, CLUSTER_FILE_BYTES_MAX, "the cluster file", &text, why, sizeof why)
-                 ? change_propose(c, writer_view(&text), file)
-                 : command_fail(EX_NOINPUT, "apply: %s", why);
+    int rc =
+        text_file_read(file, CLUSTER_FILE_BYTES_MAX, "the cluster file", &text, why, sizeof why)
+            ? change_propose(c, writer_view(&text), file)
+            : command_fail(EX_NOINPUT, "apply: %s", why);
     writer_free(&text);
     return rc;
 }

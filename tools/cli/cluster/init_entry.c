@@ -3,6 +3,7 @@
  *
  * The cluster file comes last. What fails before leaves nothing behind; a run after one that was
  * ended goes on with the key that is there. */
+#include "lib/system/text_file.h"
 #include "tools/cli/subcommands.h"
 
 #include <errno.h>
@@ -68,8 +69,8 @@ static bool parse(struct entry_call *own, struct bytes text, char why[512])
 static int read_file(const struct command_call *call, struct entry_call *own)
 {
     char why[512];
-    if (!file_read(own->file, CLUSTER_FILE_BYTES_MAX, "the cluster file", &own->text, why,
-                   sizeof why))
+    if (!text_file_read(own->file, CLUSTER_FILE_BYTES_MAX, "the cluster file", &own->text, why,
+                        sizeof why))
         return command_fail(EX_CONFIG, "%s: %s", call->command->name, why);
     writer_raw(&own->as_written, own->text.data, own->text.len);
     own->corrected =

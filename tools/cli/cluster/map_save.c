@@ -6,23 +6,30 @@
 #include <sys/stat.h>
 
 #include "clients/c/admin.h"
+#include "lib/base/utf8.h"
 #include "lib/cluster/credentials.h"
 #include "lib/cluster/change/origin.h"
+#include "lib/cluster/stored_text.h"
+#include "lib/cluster/text.h"
 #include "lib/cluster/write.h"
 #include "lib/daemon/active_file.h"
 #include "lib/protocol/map.h"
 #include "lib/storage/log/peek.h"
 #include "lib/system/file.h"
+#include "lib/system/text_file.h"
 #include "lib/wire/armor.h"
 #include "tools/common/unanswered.h"
 #include "tools/status/own_file.h"
 
+/* Credentials that an earlier release accepted in another encoding still hold a secret key. */
 static bool holds_credentials(const char *path)
 {
-    struct writer text = {0};
+    struct writer text = {}, decoded = {};
     char why[512];
     const bool found = file_read(path, CLUSTER_FILE_BYTES_MAX, "", &text, why, sizeof why) &&
-                       credentials_recognize(writer_view(&text));
+                       stored_text_decode(writer_view(&text), &decoded) == NULL &&
+                       credentials_recognize(writer_view(&decoded));
+    armor_wipe(&decoded);
     armor_wipe(&text);
     return found;
 }
@@ -53,8 +60,13 @@ static int save_active(const char *to, struct bytes text)
     if (target_is_unfinished(text))
         command_fail(0, "map: this file is only a step of a change, and applying it would end that "
                         "change: run 'assent change wait' first");
-    struct writer plain = {0};
+    /* Only UTF-8 can be applied again, but an earlier release may have stored another encoding. */
+    struct writer converted = {}, plain = {};
+    unsigned line;
+    if (utf8_span(text) < text.len && cluster_text_read(text, &converted, &line) == NULL)
+        text = writer_view(&converted);
     origin_strip(text, &plain);
+    writer_free(&converted);
     const int rc = write_file(to, writer_view(&plain));
     writer_free(&plain);
     return rc;
@@ -98,8 +110,8 @@ static int save_own_file(const struct command_call *call, assent *db, uint32_t t
     cluster_state_free(state);
     if (misfits)
         return command_fail(EX_CONFIG, "map: %s", why);
-    if (!file_read(command_cluster_file(call), CLUSTER_FILE_BYTES_MAX, "the cluster file", &text,
-                   why, sizeof why))
+    if (!text_file_read(command_cluster_file(call), CLUSTER_FILE_BYTES_MAX, "the cluster file",
+                        &text, why, sizeof why))
         return command_fail(EX_CONFIG, "map: %s", why);
     int rc = write_file(to, writer_view(&text));
     writer_free(&text);

@@ -1,5 +1,6 @@
 /* `assent txn`: one mini-transaction out of words or a file, and all that is known about its
  * commit. */
+#include "lib/system/text_file.h"
 #include "tools/cli/subcommands.h"
 
 #include <errno.h>
@@ -8,7 +9,6 @@
 
 #include "tools/cli/data/ops.h"
 #include "tools/cli/data/sql.h"
-#include "lib/system/encoding.h"
 #include "lib/base/limits.h"
 #include "lib/protocol/activity/context.h"
 #include "tools/common/commit.h"
@@ -152,12 +152,10 @@ static const char *separator_advice(const struct command_call *call)
 static int parse_ops(const struct command_call *call, struct txn_call *own)
 {
     char why[512];
-    struct writer raw = {0}, text = {0};
-    int rc = own->file == NULL ? 0 : read_file(own->file, &raw);
-    const char *fault = rc == 0 ? encoding_to_utf8(writer_view(&raw), &text) : NULL;
-    writer_free(&raw);
-    if (fault != NULL)
-        rc = command_fail(EX_USAGE, "txn: %s: %s", own->file, fault);
+    struct writer text = {};
+    int rc = own->file == NULL ? 0 : read_file(own->file, &text);
+    if (rc == 0 && !text_file_accept(own->file, &text, why, sizeof why))
+        rc = command_fail(EX_USAGE, "txn: %s", why);
     if (rc == 0 && own->file != NULL &&
         !command_ops_text(&own->ops, writer_view(&text), why, sizeof why))
         rc = command_fail(EX_USAGE, "txn: %s: %s", own->file, why);

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/system/encoding.h"
 #include "lib/base/text.h"
+#include "lib/base/utf8.h"
 
 void command_words_clear(struct command_words *w)
 {
@@ -51,7 +51,7 @@ static bool is_bare(struct bytes b)
         n = text_shown(bytes_of(b.data + i, b.len - i));
         if (n == 0 || memchr(" ;\"'\\", b.data[i], 5) != NULL)
             return false;
-        if (n > 1 && encoding_character(bytes_of(b.data + i, n), &code) > 0 &&
+        if (n > 1 && utf8_character(bytes_of(b.data + i, n), &code) > 0 &&
             lookalike(code, i == 0) != NULL)
             return false;
     }
@@ -94,13 +94,6 @@ bool command_words_integer(struct bytes b, int64_t *out)
     return errno == 0 && end == text + b.len && end[-1] != '-';
 }
 
-static int hex_digit(uint8_t c)
-{
-    static const char digits[] = "0123456789abcdef";
-    const char *at = c == 0 ? NULL : strchr(digits, c >= 'A' && c <= 'F' ? c + 32 : c);
-    return at == NULL ? -1 : (int)(at - digits);
-}
-
 /* The escape that starts after the backslash at the start of *rest; false if there is none like it.
  */
 static bool escape(struct bytes *rest, struct writer *out)
@@ -109,8 +102,10 @@ static bool escape(struct bytes *rest, struct writer *out)
     const uint8_t *c = rest->data + 1;
     const char *at = rest->len < 2 || *c == 0 ? NULL : strchr(names, *c);
     size_t len = 2;
-    if (rest->len >= 4 && *c == 'x' && hex_digit(c[1]) >= 0 && hex_digit(c[2]) >= 0) {
-        writer_u8(out, (uint8_t)(hex_digit(c[1]) * 16 + hex_digit(c[2])));
+    uint8_t byte;
+    if (rest->len >= 4 && *c == 'x' &&
+        bytes_from_hex((char[]){(char)c[1], (char)c[2], 0}, &byte, 1)) {
+        writer_u8(out, byte);
         len = 4;
     } else if (at != NULL) {
         writer_u8(out, (uint8_t)bytes[at - names]);
@@ -131,7 +126,7 @@ static bool take_wide(struct bytes *rest, bool quoted, struct writer *out, char 
                       size_t why_size)
 {
     uint32_t code;
-    size_t n = encoding_character(*rest, &code);
+    size_t n = utf8_character(*rest, &code);
     const char *what = n == 0    ? "a character that is not UTF-8: save the text as UTF-8, or "
                                    "write its bytes as \\xNN"
                        : !quoted ? lookalike(code, out->len == 0)

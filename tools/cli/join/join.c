@@ -1,4 +1,5 @@
 /* `assent join`: makes this machine's nodes part of a cluster, and starts them. */
+#include "lib/system/text_file.h"
 #include "tools/cli/subcommands.h"
 
 #include <errno.h>
@@ -173,7 +174,7 @@ static int read_token(const struct command_call *call)
     }
     own->token_file = file;
     struct writer text = {0};
-    const int rc = file_read(file, TOKEN_FILE_BYTES_MAX, "the token", &text, why, sizeof why)
+    const int rc = text_file_read(file, TOKEN_FILE_BYTES_MAX, "the token", &text, why, sizeof why)
                        ? parse_token(own, writer_view(&text))
                        : command_fail(EX_NOINPUT, "join: %s", why);
     writer_free(&text);
@@ -187,7 +188,8 @@ static void follow_token_file(struct join_call *own)
     struct enrollment *e = &own->enrollment;
     struct writer text = {0};
     struct join_token token;
-    if (file_read(own->token_file, TOKEN_FILE_BYTES_MAX, "the token", &text, why, sizeof why) &&
+    if (text_file_read(own->token_file, TOKEN_FILE_BYTES_MAX, "the token", &text, why,
+                       sizeof why) &&
         join_token_parse(writer_view(&text), &token) &&
         memcmp(token.secret, e->token.secret, sizeof token.secret) != 0) {
         fprintf(stderr, "using the new token in %s\n", own->token_file);

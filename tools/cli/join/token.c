@@ -2,7 +2,6 @@
 
 #include <stdio.h>
 
-#include "lib/system/encoding.h"
 #include "lib/wire/armor.h"
 #include "lib/wire/hash.h"
 #include "lib/wire/random.h"
@@ -31,14 +30,12 @@ const char *join_token_text(const struct join_token *token, char out[JOIN_TOKEN_
 
 bool join_token_parse(struct bytes text, struct join_token *out)
 {
-    struct writer utf8 = {0}, data = {0};
-    bool good =
-        encoding_to_utf8(text, &utf8) == NULL && armor_read(PREFIX, writer_view(&utf8), &data);
+    struct writer data = {};
+    bool good = armor_read(PREFIX, text, &data);
     struct reader r = reader_of(writer_view(&data));
     reader_raw(&r, out->secret, sizeof out->secret);
     out->expires_ms = reader_u64(&r);
     good = good && reader_done(&r);
-    armor_wipe(&utf8);
     armor_wipe(&data);
     return good;
 }

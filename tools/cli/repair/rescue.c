@@ -10,6 +10,7 @@
 #include "clients/c/admin.h"
 #include "lib/cluster/plan.h"
 #include "lib/system/clock.h"
+#include "lib/system/text_file.h"
 #include "tools/cli/cluster/step.h"
 #include "tools/cli/repair/doubt.h"
 #include "tools/cli/subcommands.h"
@@ -17,7 +18,6 @@
 #include "tools/status/rollbacks.h"
 #include "tools/status/waits.h"
 #include "lib/protocol/map_history.h"
-#include "lib/system/file.h"
 
 #define TURN_MS  100u
 #define WAIT_US  60000000u
@@ -483,8 +483,8 @@ static int run(struct command_call *call)
     own->passes_on = call->words == 0;
     if (!own->passes_on)
         with_next.cluster_file = own->file = call->word[0];
-    int rc = own->passes_on || file_read(own->file, MAP_TEXT_MAX, "the cluster file", &own->text,
-                                         why, sizeof why)
+    int rc = own->passes_on || text_file_read(own->file, MAP_TEXT_MAX, "the cluster file",
+                                              &own->text, why, sizeof why)
                  ? command_login(call, &login)
                  : command_fail(EX_NOINPUT, "rescue: %s", why);
     if (rc == 0 && own->passes_on)

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "clients/c/admin.h"
+#include "lib/base/utf8.h"
 #include "tools/cli/subcommands.h"
 #include "tools/common/output.h"
 
@@ -57,9 +58,6 @@ int shell_fail(struct shell *s, int code, const char *format, ...)
 
 /* ---- lines that do not come from a terminal ---- */
 
-/* with which Windows begins a text */
-#define UTF8_MARK "\xef\xbb\xbf"
-
 struct script {
     struct writer text;
     size_t taken; /* of text: lines that were given away */
@@ -100,8 +98,8 @@ static enum script_result script_line(struct script *p, struct bytes *line, cons
         }
         p->ended = n == 0;
         p->text.len += n > 0 ? (size_t)n : 0;
-        if (!p->begun && bytes_has_prefix(writer_view(&p->text), bytes_of_text(UTF8_MARK)))
-            p->taken = strlen(UTF8_MARK);
+        if (!p->begun)
+            p->taken = p->text.len - utf8_without_mark(writer_view(&p->text)).len;
         p->begun = true;
     }
 }

@@ -1,7 +1,7 @@
 /* `assent database add` (docs/guides/shards.md). */
+#include "lib/system/text_file.h"
 #include "tools/cli/subcommands.h"
 
-#include "lib/system/file.h"
 #include "tools/cli/tasks/database_list.h"
 #include "tools/cli/tasks/growth.h"
 
@@ -121,7 +121,7 @@ static int run(struct command_call *call)
     struct list_call *own = call->own;
     struct writer text = {0};
     const char *path = call->word[0];
-    int rc = file_read(path, DATABASE_LIST_BYTES_MAX, "the list", &text, why, sizeof why)
+    int rc = text_file_read(path, DATABASE_LIST_BYTES_MAX, "the list", &text, why, sizeof why)
                  ? 0
                  : command_fail(EX_NOINPUT, "database add: %s", why);
     if (rc == 0 && !database_list_read(writer_view(&text), &own->list, why, sizeof why))

@@ -7,6 +7,7 @@
 #include "lib/cluster/keys.h"
 #include "lib/cluster/write.h"
 #include "lib/system/file.h"
+#include "lib/system/text_file.h"
 #include "lib/wire/armor.h"
 #include "tools/common/output.h"
 #include "tools/common/show.h"
@@ -71,7 +72,8 @@ static int read_file(const struct client_file *f, const struct change *c, const 
                        "%s is not a regular file: name a file with --save, or use '--save -' to "
                        "print the credentials",
                        path);
-    else if (!file_read(path, CLUSTER_FILE_BYTES_MAX, "the credentials", &text, why, sizeof why))
+    else if (!text_file_read(path, CLUSTER_FILE_BYTES_MAX, "the credentials", &text, why,
+                             sizeof why))
         rc = task_fail(c, EX_NOINPUT, "%s", why);
     if (rc == 0 && text.len > 0) {
         *out = xcalloc(1, sizeof **out);

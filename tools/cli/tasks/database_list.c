@@ -5,7 +5,6 @@
 #include "lib/cluster/cluster.h"
 #include "lib/cluster/database_url.h"
 
-#define BOM    "\xef\xbb\xbf"
 #define BLANKS " \t"
 
 /* Returns the next word, or NULL at the end of the line or at a comment. */
@@ -51,11 +50,7 @@ bool database_list_read(struct bytes text, struct database_list *out, char *why,
     *out = (struct database_list){.text = xcalloc(text.len + 1, 1)};
     if (text.len > 0)
         memcpy(out->text, text.data, text.len);
-    if (strlen(out->text) < text.len) {
-        snprintf(why, why_size, "it has zero bytes: save it as UTF-8, and not as UTF-16");
-        return false;
-    }
-    char *line = out->text + (bytes_has_prefix(text, bytes_of_text(BOM)) ? strlen(BOM) : 0);
+    char *line = out->text;
     for (int number = 1; *line != '\0'; number++) {
         char *end = line + strcspn(line, "\r\n");
         char *next = end + (strncmp(end, "\r\n", 2) == 0 ? 2 : *end != '\0');

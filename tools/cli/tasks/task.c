@@ -9,6 +9,7 @@
 #include "lib/cluster/keys.h"
 #include "lib/cluster/write.h"
 #include "lib/system/file.h"
+#include "lib/system/text_file.h"
 #include "lib/wire/armor.h"
 #include "tools/cli/cluster/receipts.h"
 #include "tools/common/output.h"
@@ -132,7 +133,7 @@ static void update_credentials(const struct change *c)
     const char *path = c->login.credentials;
     struct credentials *now = xcalloc(1, sizeof *now);
     if (path != NULL && stat(path, &st) == 0 && S_ISREG(st.st_mode) &&
-        file_read(path, CLUSTER_FILE_BYTES_MAX, "", &was, why, sizeof why) &&
+        text_file_read(path, CLUSTER_FILE_BYTES_MAX, "", &was, why, sizeof why) &&
         credentials_read(writer_view(&was), now) &&
         memcmp(now->keys.public, c->login.keys.public, NOISE_KEY_BYTES) == 0) {
         char datacenter[sizeof now->datacenter];

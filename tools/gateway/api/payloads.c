@@ -2,6 +2,7 @@
 
 #include "lib/base/json_scan.h"
 #include "lib/base/limits.h"
+#include "lib/base/utf8.h"
 #include "tools/gateway/http/json_text.h"
 
 static json_t *parse(struct bytes text)
@@ -93,8 +94,7 @@ static void copy_payload(struct bytes rest, struct writer *payloads, struct writ
 
 void payloads_extract(struct bytes body, struct writer *payloads, struct writer *parsable)
 {
-    if (bytes_has_prefix(body, bytes_of_text("\xef\xbb\xbf")))
-        body = bytes_of(body.data + 3, body.len - 3);
+    body = utf8_without_mark(body);
     /* The letters of "call" can also be written as escapes. */
     if (!(contains(body, "\"call") || contains(body, "\\u006")) ||
         json_text_parsed_bytes(body) == 0 || !json_scan_valid(body))

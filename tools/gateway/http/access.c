@@ -2,9 +2,8 @@
 
 #include <gnutls/gnutls.h>
 
+#include "lib/system/text_file.h"
 #include "tools/gateway/http/listener.h"
-#include "lib/system/encoding.h"
-#include "lib/system/file.h"
 #include "lib/wire/hash.h"
 
 #define TOKENS_MAX        256
@@ -55,18 +54,17 @@ static const char *add_line(struct access *a, const char *line)
 
 struct access *access_load(const char *token_file, char *why, size_t why_size)
 {
-    struct writer raw = {0}, text = {0};
-    if (!file_read(token_file, 1u << 20, "the token file", &raw, why, why_size)) {
-        writer_free(&raw);
+    struct writer text = {};
+    if (!text_file_read(token_file, 1u << 20, "the token file", &text, why, why_size)) {
+        writer_free(&text);
         return NULL;
     }
     struct access *a = xcalloc(1, sizeof *a);
-    const char *fault = encoding_to_utf8(writer_view(&raw), &text);
+    const char *fault = NULL;
     int line = 0;
     writer_u8(&text, 0);
     for (char *rest = (char *)text.data; fault == NULL && rest != NULL; line++)
         fault = add_line(a, strsep(&rest, "\n"));
-    writer_free(&raw);
     writer_free(&text);
     if (fault == NULL)
         return a;

@@ -1,7 +1,7 @@
 #include "tools/gateway/http/json_text.h"
 
 #include "lib/base/number.h"
-#include "lib/system/encoding.h"
+#include "lib/base/utf8.h"
 
 /* Parsed, the three bytes "{}," take some hundred: the size of a body does not bound its memory. */
 #define VALUES_MAX  200000u
@@ -32,15 +32,14 @@ size_t json_text_parsed_bytes(struct bytes text)
 
 json_t *json_text_read(struct bytes text, struct refusal *no)
 {
-    size_t mark = 0;
     json_error_t error;
     if (text.len == 0) {
         refuse_invalid(no, "the request has no body; send the transaction as JSON");
         return NULL;
     }
-    const char *encoding = encoding_shown(text, &mark);
-    if (encoding != NULL) {
-        refuse(no, 400, "MALFORMED", "the body is encoded in %s; send UTF-8", encoding);
+    text = utf8_without_mark(text);
+    if (memchr(text.data, 0, text.len) != NULL) {
+        refuse(no, 400, "MALFORMED", "the body has zero bytes, as text in UTF-16 does; send UTF-8");
         return NULL;
     }
     if (text.len > VALUES_MAX && count_values(text) > VALUES_MAX) {
@@ -48,7 +47,7 @@ json_t *json_text_read(struct bytes text, struct refusal *no)
                VALUES_MAX);
         return NULL;
     }
-    json_t *json = json_loadb((const char *)text.data + mark, text.len - mark,
+    json_t *json = json_loadb((const char *)text.data, text.len,
                               JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &error);
     if (json == NULL)
         refuse(no, 400, "MALFORMED", "the body is not valid JSON at line %d, column %d: %s%s",

@@ -1,4 +1,4 @@
-#include "lib/system/encoding.h"
+#include "lib/cluster/stored_text.h"
 
 #include <errno.h>
 #include <iconv.h>
@@ -21,7 +21,7 @@ static const char *shown_by_zeros(struct bytes text)
     return NULL;
 }
 
-const char *encoding_shown(struct bytes begin, size_t *mark)
+static const char *encoding_shown(struct bytes begin, size_t *mark)
 {
     static const struct {
         const char *mark;
@@ -41,7 +41,7 @@ const char *encoding_shown(struct bytes begin, size_t *mark)
     return shown_by_zeros(begin);
 }
 
-const char *encoding_to_utf8(struct bytes text, struct writer *out)
+const char *stored_text_decode(struct bytes text, struct writer *out)
 {
     size_t mark;
     const char *shown = encoding_shown(text, &mark);
@@ -64,21 +64,4 @@ const char *encoding_to_utf8(struct bytes text, struct writer *out)
         return NULL;
     return error == EINVAL ? "it ends in the middle of a character, so it was cut off"
                            : "something in it is not a valid character: save the file as UTF-8";
-}
-
-size_t encoding_character(struct bytes text, uint32_t *code)
-{
-    static const uint32_t least[] = {0, 0, 0x80, 0x800, 0x10000};
-    uint32_t first = text.data[0];
-    size_t len = first < 0x80 ? 1 : first >= 0xf0 ? 4 : first >= 0xe0 ? 3 : 2;
-    *code = len == 1 ? first : first & (0x7fu >> len);
-    if ((len > 1 && (first < 0xc2 || first > 0xf4)) || text.len < len)
-        return 0;
-    for (size_t i = 1; i < len; i++) {
-        if ((text.data[i] & 0xc0) != 0x80)
-            return 0;
-        *code = *code << 6 | (text.data[i] & 0x3fu);
-    }
-    bool good = *code >= least[len] && *code <= 0x10ffff && (*code < 0xd800 || *code > 0xdfff);
-    return good ? len : 0;
 }
