@@ -273,7 +273,7 @@ check: ## develop: format, lint and type-check your uncommitted files, or those 
 tidy: ## develop: check formatting, lengths, the layer rules, banned calls and the manual's links
 	tests/tidy/tidy
 
-lint: ## develop: run each language's linter on the files added since release 0.2.0; FILES="..." or SINCE=COMMIT for some
+lint: ## develop: run each language's linter on the files that tests/tidy/new-files lists; FILES="..." or SINCE=COMMIT for some
 	tests/tidy/lint $(FILES)
 
 format: ## develop: format the C sources and wrap the pages, in place

@@ -78,11 +78,6 @@ static size_t before_comment(const char *value)
 static void pass_on(struct client_options *out, const char *name, char *value)
 {
     const size_t len = before_comment(value);
-    if (strcmp(name, "password") == 0) {
-        *out->uncut_password = '\0';
-        if (value[len] == '#' && (len == 0 || value[len - 1] != ' '))
-            snprintf(out->uncut_password, sizeof out->uncut_password, "password=%s\n", value);
-    }
     value[len] = '\0';
     out->names_authority |= strncmp(name, "ssl-ca", 6) == 0 && len > 0;
     writer_format(&out->text, "%s=%s\n", name, trim(value));

@@ -11,9 +11,6 @@ struct client_options {
     struct writer text;   /* The file for the library. */
     enum mariadb_tls tls; /* What the files and the URL demand together. */
     bool names_authority; /* They give ssl-ca or ssl-capath. */
-    /* If a # without a space before it has ended the password, this is the option with the rest of
-     * the line. Earlier versions have logged in with that. */
-    char uncut_password[256];
     char why[DETAIL_BYTES_MAX];
 };
 

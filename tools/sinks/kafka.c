@@ -388,12 +388,10 @@ static int partitions(struct sink *s, const char *topic)
 struct notice {
     const char *topic;
     struct bytes prefix;
-    bool spare;      /* It is the copy of keep_notice(). */
-    uint32_t number; /* Among the notices of this gap. */
+    bool spare; /* It is the copy of keep_notice(). */
 };
 
-/* Sends the notice twice. The message without a value is the one that consumers of 0.2.0 know,
- * but compaction deletes it as a tombstone. The second one has a value, and stays. */
+/* A notice has a value, because compaction would otherwise delete it as a tombstone. */
 static void notify_partition(struct sink *s, struct notice *c, int partition)
 {
     static const char suffix[] = "\0assent.gap";
@@ -402,9 +400,6 @@ static void notify_partition(struct sink *s, struct notice *c, int partition)
     struct writer key = {0};
     writer_raw(&key, c->prefix.data, c->prefix.len);
     writer_raw(&key, suffix, c->spare ? sizeof suffix - 1 : 0);
-    snprintf(id, sizeof id, "%" PRIu64 "-gap%u", s->gap_to, ++c->number);
-    if (!c->spare)
-        produce(s, c->topic, partition, c->prefix, NULL, headers(s, id, type, s->gap_to, 0));
     json_t *json = json_pack("{s:o, s:I, s:I}", "prefix", command_json_bytes(c->prefix), "from",
                              (json_int_t)s->gap_from, "to", (json_int_t)s->gap_to);
     char *text = json_dumps(json, JSON_COMPACT);

@@ -64,15 +64,6 @@ static void log_in_with(struct mariadb *m, const struct mariadb_url *url, const 
         mysql_get_client_version() >= LIBRARY_IGNORING_CA)
         writer_format(&options->text, "ssl-verify-server-cert=1\n");
     log_in(m, url, password, writer_view(&options->text), job);
-    if (mysql_errno(m->conn) != ER_ACCESS_DENIED_ERROR || *options->uncut_password == '\0')
-        return;
-    mysql_close(m->conn);
-    m->conn = mysql_init(NULL);
-    if (m->conn == NULL)
-        abort();
-    job_rewind(job);
-    writer_format(&options->text, "%s", options->uncut_password);
-    log_in(m, url, password, writer_view(&options->text), job);
 }
 
 static void check_greeting(struct mariadb *m, enum mariadb_tls tls, struct job *job)

@@ -349,7 +349,7 @@ enum exchange pg_send(struct connection *c)
     struct postgresql *pg = pg_of(c);
     pg->steps.len = pg->sent = pg->received = pg->statements_sent = pg->id_rows_sent = 0;
     pg->tables_sent = pg->tables_received = 0;
-    pg->unreplicated = pg->stale = pg->mistyped = false;
+    pg->unreplicated = pg->stale = false;
     if (c->finish != NULL)
         plan_finish(pg, c->finish);
     if (c->job != NULL)
@@ -407,7 +407,5 @@ void pg_settle(struct connection *c, struct job *job)
     }
     if (pg->stale)
         statement_cache_forget(&pg->cache);
-    job->again = (pg->stale && pg->uses_cache) ||
-                 (pg->mistyped && !job_run(job)->group && pg_untype_booleans(job));
-    job->again = job->again && ++job->repeats <= JOB_REPEATS_MAX;
+    job->again = pg->stale && pg->uses_cache && ++job->repeats <= JOB_REPEATS_MAX;
 }

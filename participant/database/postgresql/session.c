@@ -47,8 +47,6 @@ bool pg_fail(struct postgresql *pg, struct job *job, const PGresult *result, boo
     pg->c.broken |= strcmp(pg_field(result, PG_DIAG_SEVERITY_NONLOCALIZED), "ERROR") != 0;
     pg->c.broken |= strcmp(state, "26000") == 0; /* a procedure has deallocated its statements */
     pg->stale |= strcmp(pg_field(result, PG_DIAG_SOURCE_FUNCTION), "RevalidateCachedQuery") == 0;
-    pg->mistyped |=
-        strcmp(state, "42804") == 0 || strcmp(state, "42883") == 0 || strcmp(state, "42846") == 0;
     if (*state == '\0')
         return job_fail(job, ASSENT_UNREACHABLE, "the connection to the database is lost: %s",
                         PQerrorMessage(pg->conn));

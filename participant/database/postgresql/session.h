@@ -49,8 +49,7 @@ struct postgresql {
         table_check[GROUP_TABLES_MAX]; /* The one that each inspected table has passed. */
     struct statement_cache cache;
     bool parsed[STATEMENT_CACHE_ENTRIES];
-    bool stale;    /* a cached statement would give other columns than it did */
-    bool mistyped; /* The server has rejected the type of an expression. */
+    bool stale; /* a cached statement would give other columns than it did */
 
     /* The exchange in progress. */
     struct writer steps; /* One byte for each command. */
@@ -96,8 +95,6 @@ struct statement_cache pg_statement_cache(void);
 bool pg_send_statement(struct postgresql *pg, const struct sql_statement *s);
 /* Returns false if the rows are too many. */
 bool pg_take_rows(struct job *job, const PGresult *result);
-/* Turns the job's boolean parameters into the texts 1 and 0. Returns false if it has none. */
-bool pg_untype_booleans(struct job *job);
 
 /* exchange.c */
 bool pg_knows(struct connection *c, const struct job *run);

@@ -144,16 +144,3 @@ bool pg_take_rows(struct job *job, const PGresult *result)
         fits = take_value(job, result, i / PQnfields(result), i % PQnfields(result));
     return fits;
 }
-
-bool pg_untype_booleans(struct job *job)
-{
-    struct run_job *sql = job_run(job);
-    bool any = false;
-    for (struct sql_statement *s = sql->statement; s < sql->statement + sql->statements; s++)
-        for (assent_value *value = s->parameter; value < s->parameter + s->parameters; value++)
-            if (value->type == ASSENT_BOOLEAN) {
-                *value = (assent_value){ASSENT_TEXT, value->len == strlen("true") ? "1" : "0", 1};
-                any = true;
-            }
-    return any;
-}

@@ -130,15 +130,12 @@ ok 'an event from the gap is published' told feed '"payload":"in the gap"'
 if [ -n "$has_kafka" ]; then
     start_kafka
     ok 'Kafka is told what there is' eventually told topic 'dc1/changed=new'
-    all_told() {
-        [ "$(grep '^dc1/ id=[0-9]*-gap[1-4] type=assent.gap' "$WORK/topic" | grep -o 'gap[1-4]' | sort -u | wc -l)" = 4 ]
-    }
-    ok 'after a word to each partition, each with an id of its own' eventually all_told
     # The second four are the copies for the key dc1/. The mock does not print their suffix.
     all_kept() {
         [ "$(grep '^dc1/={"prefix":"dc1/","from":[0-9]*,"to":[0-9]*} .* type=assent.gap' "$WORK/topic" | sort -u | wc -l)" = 8 ]
     }
-    ok 'and notices with values, which compaction keeps' eventually all_kept
+    ok 'each partition has a notice with an id of its own' eventually all_kept
+    is 'every notice has a value, so that compaction keeps it' "$(grep 'type=assent.gap' "$WORK/topic" | grep -v '={"prefix"')" ''
 fi
 if [ -n "$has_redis" ]; then
     start_redis --refresh

@@ -34,8 +34,11 @@ class Types(unittest.TestCase):
         got = row("ledger", "SELECT $1, NOT $1, DATE '2026-01-31', ARRAY[1], $2", True, 0.1)
         self.assertEqual(got, (True, False, "2026-01-31", "{1}", Decimal("0.1")))
 
-    def test_a_boolean_still_fits_an_integer_column(self):
-        self.assertEqual(row("ledger", "INSERT INTO item SELECT 40, $1 WHERE $2 RETURNING n", True, True), (1,))
+    def test_a_boolean_needs_a_cast_for_an_integer_column(self):
+        statement = "INSERT INTO item SELECT 40, $1%s WHERE $2 RETURNING n"
+        with self.assertRaisesRegex(assent.Aborted, "is of type boolean"):
+            row("ledger", statement % "", True, True)
+        self.assertEqual(row("ledger", statement % "::int", True, True), (1,))
 
     def test_a_date_that_python_lacks_stays_text(self):
         self.assertEqual(row("ledger", "SELECT DATE 'infinity'", typed=True), ("infinity",))

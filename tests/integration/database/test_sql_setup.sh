@@ -46,7 +46,9 @@ for line in 'PASSWORD = sesame  # rotated' 'password = "sesame" # "old"' 'passwo
     ok "an option file can have '$line'" check_config
 done
 shop_root "ALTER USER app@localhost IDENTIFIED BY 'sesame#new'"
-ok 'an unquoted password with # still works' check_config
+fails 'a # outside quotes begins a comment, also in a password' 78 'Access denied' check_config
+printf '[client]\npassword="sesame#new"\n' >"$WORK/tls.cnf"
+ok 'a quoted password may contain #' check_config
 shop_root "ALTER USER app@localhost IDENTIFIED BY 'sesame'"
 printf '[client]\npassword=sesame\ninit-command="%s"\n' "SET time_zone='+00:00'" >"$WORK/tls.cnf"
 

@@ -82,10 +82,8 @@ services_cluster lost
 start dc3-c
 start dc3-p
 plans_recovery() {
-    "$ASSENT" cluster recover dc1 dc2 --accept-data-loss --dry-run "$@" >"$WORK/recover.log" 2>&1
+    "$ASSENT" cluster recover dc1 dc2 --accept-data-loss --dry-run >"$WORK/recover.log" 2>&1
 }
 ok 'a recovery needs no consent to abandon calls' eventually plans_recovery
 like '... but warns of them' "$(cat "$WORK/recover.log")" 'seats may have unconfirmed calls'
-is 'its help does not offer the option' "$("$ASSENT" cluster recover --help | grep -c -e --abandon-calls)" 0
-ok '... but scripts may still give it' eventually plans_recovery --abandon-calls
 finish

@@ -17,12 +17,7 @@ struct recover_call {
     struct map *newest;   /* The newest map of any node. */
 };
 
-static const struct argp_option options[] = {
-    /* A recovery always abandons calls. Scripts for released versions may still give the option. */
-    {"abandon-calls", CHANGE_OPTION_CALLS, NULL, OPTION_HIDDEN, NULL, 0},
-    CHANGE_LOSS_OPTION,
-    INTAKE_OPTIONS,
-    {0}};
+static const struct argp_option options[] = {CHANGE_LOSS_OPTION, INTAKE_OPTIONS, {0}};
 
 static int option(struct command_call *call, int key, char *arg)
 {
