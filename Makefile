@@ -34,7 +34,7 @@ JOBS    ?= $(shell nproc)
 # any distribution.
 PACKAGES := gcc libc6-dev make pkg-config libuv1-dev libsqlite3-dev libmsgpack-dev libsodium-dev \
             libcyaml-dev libyaml-dev libjansson-dev uthash-dev libbsd-dev libcsv-dev libjs-dygraphs \
-            libedit-dev libmimalloc-dev libzstd-dev libmicrohttpd-dev libgnutls28-dev \
+            libedit-dev libmimalloc-dev libzstd-dev libmicrohttpd-dev libgnutls28-dev liburiparser-dev \
             libpq-dev libmariadb-dev libcurl4-openssl-dev
 
 CC     ?= gcc
@@ -51,7 +51,8 @@ if-links   = $(call shell-once,echo 'int main(void) { return 0; }' | $(CC) $(LDF
 
 # msgpack-c renamed its module in version 6.
 MSGPACK := $(or $(call if-installed,msgpack-c,msgpack-c),msgpack)
-PKGS    := libuv sqlite3 $(MSGPACK) libsodium libcyaml yaml-0.1 jansson libbsd libedit libzstd libmicrohttpd gnutls
+PKGS    := libuv sqlite3 $(MSGPACK) libsodium libcyaml yaml-0.1 jansson libbsd libedit libzstd libmicrohttpd gnutls \
+           liburiparser
 
 # The probes get the user's flags.
 PROBE := $(foreach name,CC CPPFLAGS CFLAGS LDFLAGS PKG_CONFIG,$(name)='$(subst ','\'',$($(name)))')

@@ -1,5 +1,5 @@
 # The chaos harness, and the demonstrations that run on it.
-$(call library,chaos,-lcsv $(call pkg,jansson libmicrohttpd),$(filter-out chaos/main.c chaos/preload/%,$(call files,chaos,*.c)))
+$(call library,chaos,-lcsv $(call pkg,jansson libmicrohttpd liburiparser),$(filter-out chaos/main.c chaos/preload/%,$(call files,chaos,*.c)))
 
 # The harness links the participant's tables because it checks the data of stopped nodes.
 CHAOS_LAYERS := chaos tools/status tools/common clients/c participant/kv participant/core $(DAEMON_LAYERS)

@@ -120,7 +120,7 @@ $(SINK_TESTS)/%.o: ALL_CFLAGS += $(SINK_CFLAGS)
 $(SINK_TESTS)/kafka_%: LIBS = $(call pkg,rdkafka)
 $(SINK_TESTS)/kafka_%: $(SINK_TESTS)/kafka_%.o
 	$(LINK)
-$(SINK_TESTS)/redis_%: LIBS = $(call pkg,hiredis)
+$(SINK_TESTS)/redis_%: LIBS = $(call pkg,hiredis liburiparser)
 $(SINK_TESTS)/redis_%: $(SINK_TESTS)/redis_%.o $(REDIS_PARTS) $(SINK_SHARED) $(call archives,$(SINK_LAYERS))
 	$(LINK)
 

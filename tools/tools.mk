@@ -51,7 +51,7 @@ $(BUILD)/assent-kafka: $(call objects,$(wildcard tools/sinks/kafka*.c)) $(SINK_S
 	$(LINK)
 
 $(BUILD)/tools/sinks/redis_scripts.o: $(wildcard tools/sinks/*.lua)
-$(BUILD)/assent-redis: LIBS = $(call pkg,hiredis)
+$(BUILD)/assent-redis: LIBS = $(call pkg,hiredis liburiparser)
 $(BUILD)/assent-redis: $(BUILD)/tools/sinks/redis.o $(REDIS_PARTS) $(SINK_SHARED) $(call archives,$(SINK_LAYERS))
 	$(LINK)
 

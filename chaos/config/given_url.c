@@ -2,35 +2,40 @@
 
 #include <string.h>
 
+#include <uriparser/Uri.h>
+
 #include "lib/cluster/cluster.h"
 #include "tools/common/pasted_url.h"
 
 #define POSTGRESQL_PORT 5432
 #define MARIADB_PORT    3306
 
-/* Copies the text before the first of some characters, and returns the rest. */
-static const char *take_until(const char *text, const char *ends, char out[SCENARIO_URL_BYTES])
+static void copy_range(const char *first, const char *end, char out[SCENARIO_URL_BYTES])
 {
-    size_t len = strcspn(text, ends);
-    snprintf(out, SCENARIO_URL_BYTES, "%.*s", (int)len, text);
-    return text + len;
+    snprintf(out, SCENARIO_URL_BYTES, "%.*s", (int)(end - first), first);
 }
 
 static bool split(const char *url, struct given_url *out)
 {
     char address[SCENARIO_URL_BYTES];
-    const char *rest = take_until(url, ":", out->scheme);
+    UriUriA uri;
+    /* The options are passed on as they are, and need not follow RFC 3986. */
+    const char *options = url + strcspn(url, "?");
+    if (uriParseSingleUriExA(&uri, url, options, NULL) != URI_SUCCESS)
+        return false;
+    const bool complete = uri.scheme.first != NULL &&
+                          uri.userInfo.first != uri.userInfo.afterLast && uri.pathHead != NULL &&
+                          uri.pathHead->text.first != uri.pathHead->text.afterLast;
+    if (complete) {
+        copy_range(uri.scheme.first, uri.scheme.afterLast, out->scheme);
+        copy_range(uri.userInfo.first, uri.userInfo.afterLast, out->user);
+        copy_range(uri.userInfo.afterLast + 1, uri.pathHead->text.first - 1, address);
+        copy_range(uri.pathHead->text.first, options, out->database);
+        copy_range(options, strchr(options, '\0'), out->options);
+    }
+    uriFreeUriMembersA(&uri);
     out->is_postgresql = sql_dialect_of(url) == SQL_POSTGRESQL;
-    if (strncmp(rest, "://", 3) != 0)
-        return false;
-    rest = take_until(rest + 3, "@/?", out->user);
-    if (*rest != '@' || out->user[0] == '\0')
-        return false;
-    rest = take_until(rest + 1, "/?", address);
-    if (*rest != '/' || strpbrk(address, ",%") != NULL)
-        return false;
-    take_until(take_until(rest + 1, "?", out->database), "", out->options);
-    return out->database[0] != '\0' && strstr(out->options, "host") == NULL &&
+    return complete && strstr(out->options, "host") == NULL &&
            strstr(out->options, "port=") == NULL && strstr(out->options, "socket") == NULL &&
            cluster_address_parse(address, out->is_postgresql ? POSTGRESQL_PORT : MARIADB_PORT,
                                  out->host, &out->port);

@@ -1,84 +1,77 @@
 #include "tools/sinks/redis_address.h"
 
-#include <ctype.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define SCHEME       "redis://"
-#define DEFAULT_PORT 6379
+#include <uriparser/Uri.h>
 
-static int hex_digit(char c)
+static constexpr int DEFAULT_PORT = 6379;
+
+/* Returns false if the decoded text does not fit, or has a zero byte. */
+static bool decode(const char *first, const char *end, char *out, size_t size)
 {
-    return isdigit((unsigned char)c) ? c - '0' : tolower((unsigned char)c) - 'a' + 10;
+    char *text = strndup(first, (size_t)(end - first));
+    if (text == NULL)
+        return false;
+    const char *decoded_end = uriUnescapeInPlaceA(text);
+    const bool good =
+        decoded_end == text + strlen(text) && (size_t)snprintf(out, size, "%s", text) < size;
+    free(text);
+    return good;
 }
 
-/* False if it does not fit, or has a % without two digits, or a zero byte. */
-static bool decode(const char *from, const char *end, char *out, size_t size)
+static bool read_number(UriTextRangeA digits, long most, int *out)
 {
-    size_t n = 0;
-    while (from < end && n < size - 1) {
-        char c = *from++;
-        if (c == '%') {
-            if (end - from < 2 || !isxdigit((unsigned char)from[0]) ||
-                !isxdigit((unsigned char)from[1]))
-                return false;
-            c = (char)(hex_digit(from[0]) << 4 | hex_digit(from[1]));
-            from += 2;
-        }
-        if (c == '\0')
-            return false;
-        out[n++] = c;
-    }
-    out[n] = '\0';
-    return from == end;
+    const size_t len = (size_t)(digits.afterLast - digits.first);
+    if (len == 0 || strspn(digits.first, "0123456789") != len)
+        return false;
+    const long number = strtol(digits.first, NULL, 10);
+    *out = (int)number;
+    return number <= most;
 }
 
-/* Digits up to a number of `most`, and nothing else. */
-static bool number(const char *from, const char *end, int most, int *out)
+static const char *read_parts(const UriUriA *uri, struct redis_address *out)
 {
-    long n = 0;
-    for (const char *c = from; c < end; c++) {
-        if (!isdigit((unsigned char)*c) || (n = n * 10 + (*c - '0')) > most)
-            return false;
+    const UriTextRangeA user = uri->userInfo, host = uri->hostText;
+    if (user.first != NULL) {
+        const char *colon = memchr(user.first, ':', (size_t)(user.afterLast - user.first));
+        if (colon == NULL || !decode(user.first, colon, out->user, sizeof out->user) ||
+            !decode(colon + 1, user.afterLast, out->password, sizeof out->password))
+            return "the text before the @ must be USER:PASSWORD, with special characters written "
+                   "as %XX";
     }
-    *out = (int)n;
-    return from < end;
+    if (host.first == host.afterLast)
+        return "the host is missing";
+    if (!decode(host.first, host.afterLast, out->host, sizeof out->host))
+        return "the host name is invalid";
+    if (uri->portText.first != NULL &&
+        (!read_number(uri->portText, 65'535, &out->port) || out->port == 0))
+        return "the port must be a number from 1 to 65535";
+    const UriPathSegmentA *path = uri->pathHead;
+    if (uri->query.first != NULL || uri->fragment.first != NULL || path != uri->pathTail ||
+        (path != NULL && path->text.first != path->text.afterLast &&
+         !read_number(path->text, 1 << 20, &out->db)))
+        return "only a / and a database number may follow the address";
+    return NULL;
 }
 
 const char *redis_address_read(const char *text, struct redis_address *out)
 {
     *out = (struct redis_address){.port = DEFAULT_PORT};
-    if (strncmp(text, "rediss://", 9) == 0)
+    if (strncmp(text, "rediss://", strlen("rediss://")) == 0)
         return "TLS is not supported; use a tunnel such as stunnel, or a private network";
-    bool url = strncmp(text, SCHEME, strlen(SCHEME)) == 0;
-    const char *host = url ? text + strlen(SCHEME) : text;
-    const char *at = url ? strrchr(host, '@') : NULL;
-    if (at != NULL) {
-        const char *colon = memchr(host, ':', (size_t)(at - host));
-        if (colon == NULL || !decode(host, colon, out->user, sizeof out->user) ||
-            !decode(colon + 1, at, out->password, sizeof out->password))
-            return "the text before the @ must be USER:PASSWORD, with special characters written "
-                   "as %XX";
-        host = at + 1;
+    const bool has_scheme = strncmp(text, "redis://", strlen("redis://")) == 0;
+    char *url;
+    if (asprintf(&url, "%s%s", has_scheme ? "" : "redis://", text) < 0)
+        return "there is not enough memory";
+    UriUriA uri;
+    const char *fault = "it must be HOST:PORT or redis://[[USER]:PASSWORD@]HOST[:PORT][/DB], with "
+                        "special characters written as %XX and an IPv6 address in [ ]";
+    if (uriParseSingleUriA(&uri, url, NULL) == URI_SUCCESS) {
+        fault = read_parts(&uri, out);
+        uriFreeUriMembersA(&uri);
     }
-    const char *end = url ? strchr(host, '/') : NULL;
-    if (end != NULL && end[1] != '\0' && !number(end + 1, end + strlen(end), 1 << 20, &out->db))
-        return "the text after the / must be a database number";
-    end = end == NULL ? host + strlen(host) : end;
-    const char *colon = memrchr(host, ':', (size_t)(end - host));
-    if (*host == '[') { /* an IPv6 address */
-        const char *close = memchr(host, ']', (size_t)(end - host));
-        if (close == NULL || (close + 1 != end && close[1] != ':'))
-            return "an IPv6 address must be enclosed in [ ]";
-        colon = close + 1 == end ? NULL : close + 1;
-        if (!decode(host + 1, close, out->host, sizeof out->host))
-            return "the host name is invalid";
-    } else if (!decode(host, colon == NULL ? end : colon, out->host, sizeof out->host)) {
-        return "the host name is invalid";
-    }
-    if (out->host[0] == '\0')
-        return "the host is missing";
-    if (colon != NULL && (!number(colon + 1, end, 65535, &out->port) || out->port == 0))
-        return "the port must be a number from 1 to 65535";
-    return NULL;
+    free(url);
+    return fault;
 }

@@ -59,6 +59,9 @@ static void what_is_no_address_is_refused(void **state)
         "rediss://h",
         "redis://u:%4@h",
         "redis://u:%00@h",
+        "redis://u:1/2@h",
+        "redis://u:1#2@h",
+        "redis://u:1?2@h",
     };
     (void)state;
     for (size_t i = 0; i < sizeof text / sizeof *text; i++) {
