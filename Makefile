@@ -73,10 +73,10 @@ OPT_fuzz    := -O1 -g -fno-omit-frame-pointer -fsanitize=fuzzer-no-link,address,
 # A broken invariant must stop the process, even if a distribution's flags disable assertions.
 DEFS   := -D_GNU_SOURCE -UNDEBUG -DASSENT_VARIANT='"$(VARIANT)"'
 INC    := -Iinclude -I. $(call pkg-cflags,$(PKGS))
-# Without this option, GCC 15 and later clear only the first member of a union that is initialized with {0}.
+# Without this option, GCC 16 clears only the first member of a union that is initialized with {0}. Debian 13's compiler
+# and Clang have no such option, and clear the whole union.
 ZERO   := $(call if-links,-fzero-init-padding-bits=unions)
-# The compilers of Debian 12 know C23 only by its working name.
-STD    := $(or $(call if-links,-std=c23),-std=c2x)
+STD    := -std=c23
 ALL_CFLAGS  = $(CPPFLAGS) $(CFLAGS) $(STD) $(ZERO) $(OPT_$(VARIANT)) $(WARN) $(DEFS) $(INC) -fPIC -fvisibility=hidden
 ALL_LDFLAGS = $(LDFLAGS) $(filter -fsanitize% --coverage,$(OPT_$(VARIANT)))
 # The servers use mimalloc if it is installed. A sanitizer brings its own allocator.
@@ -129,6 +129,7 @@ help:
 # Gives a useful message instead of the compiler's first error.
 can-build:
 	@$(call require,$(PACKAGES),deps)
+	@$(PROBE) packaging/check-compiler
 	@$(if $(MALLOC_release)$(wildcard $(BUILD)),:,echo) "make: mimalloc was not found, so the servers will use the C library's slower allocator"
 
 # ---- deciding what to build ----

@@ -63,14 +63,15 @@ deb: ## install: build the Debian packages, in build/deb
 
 APPLICATION_TOOLS = python3-pip $(call unless-there,javac,default-jdk-headless) $(call unless-there,mvn,maven)
 
-test-deb: deb ## long: run lintian, and test the packages on a fresh Debian in a container (as root)
-	@$(call install-missing,lintian debootstrap systemd-container chromium procps $(APPLICATION_TOOLS))
+test-deb: ## long: build the packages of the last commit on Debian 13, run lintian, and test them in a container (as root)
+	@$(call install-missing,mmdebstrap debootstrap systemd-container chromium procps $(APPLICATION_TOOLS))
+	tests/integration/packages/build-debs build/deb
 	bash tests/integration/packages/debian.sh build/deb
 
-test-fresh: ## long: type the README's commands on fresh Debian systems, as a user with sudo (as root); SUITES="bookworm trixie"
+test-fresh: ## long: type the README's commands on a fresh Debian 13, as a user with sudo (as root)
 	@$(call install-missing,mmdebstrap git $(APPLICATION_TOOLS))
 	@mkdir -p build/fresh
-	set -e; for suite in $(or $(SUITES),bookworm trixie); do bash tests/integration/packages/fresh.sh build/fresh $$suite; done
+	bash tests/integration/packages/fresh.sh build/fresh trixie
 
 test-conda: ## long: build, test and install with a compiler and libraries from conda-forge, without apt
 	bash tests/integration/packages/conda.sh build/conda

@@ -9,13 +9,13 @@
 
 bootstrap() {
     mmdebstrap --variant=minbase --dpkgopt='path-exclude=/usr/share/'{doc,info,locale,man}'/*' \
-        bookworm "$IMAGES/new.tar" ${MIRROR:+"$MIRROR"} && mv "$IMAGES"/{new,bookworm}.tar
+        trixie "$IMAGES/new.tar" ${MIRROR:+"$MIRROR"} && mv "$IMAGES"/{new,trixie}.tar
 }
 
 # download PACKAGES: fills the repository that the builds install from.
 download() {
     local root=$IMAGES/root
-    rm -rf "$root" "$IMAGES/debs" && mkdir "$root" && tar -xf "$IMAGES/bookworm.tar" -C "$root" &&
+    rm -rf "$root" "$IMAGES/debs" && mkdir "$root" && tar -xf "$IMAGES/trixie.tar" -C "$root" &&
         cp /etc/{hosts,resolv.conf} "$root/etc" &&
         chroot "$root" sh -c "apt-get update -qq && apt-get install -qq --download-only --no-install-recommends $1" &&
         mv "$root/var/cache/apt/archives" "$IMAGES/debs" && rm -rf "$root" &&
@@ -25,7 +25,7 @@ download() {
 if ! is_isolated; then
     mkdir -p "$IMAGES"
     wanted="${PACKAGES:?} ca-certificates curl openssl postgresql mariadb-server"
-    [ -e "$IMAGES/bookworm.tar" ] || bootstrap || exit 1
+    [ -e "$IMAGES/trixie.tar" ] || bootstrap || exit 1
     grep -sqxF "$wanted" "$IMAGES/debs/wanted" || download "$wanted" || exit 1
 fi
 isolate "$@"
@@ -38,8 +38,8 @@ docker() { # build ARGUMENT...
 }
 inside() { podman run --rm --network none assent "$@" 2>"$WORK/inside.err"; }
 
-podman image exists debian:12-slim || ok 'the base image is imported' \
-    podman import --change 'ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin' "$IMAGES/bookworm.tar" debian:12-slim || finish
+podman image exists debian:13-slim || ok 'the base image is imported' \
+    podman import --change 'ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin' "$IMAGES/trixie.tar" debian:13-slim || finish
 version=$(packaging/version)
 line=$(commands_of containers 'Build the image')
 ok "$line" eval "${line:?}" || finish

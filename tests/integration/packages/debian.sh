@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The packages on a fresh Debian 12, booted in a container without a network, with the commands of
+# The packages on a fresh Debian 13, booted in a container without a network, with the commands of
 # docs/guides/install.md. As root. The base system is kept beside DIR; MIRROR says where debootstrap takes it from.
 #
 #     tests/integration/packages/debian.sh DIR_WITH_PACKAGES
@@ -8,7 +8,7 @@
 . "$(dirname "$0")/applications.sh"
 . "$(dirname "$0")/links.sh"
 
-base=$BUILD/../bookworm
+base=$BUILD/../trixie
 nspawn=(systemd-nspawn --quiet --register=no --keep-unit --link-journal=no --directory="$WORK/root"
     --machine="assent-test-$$" --bind-ro="$BUILD:/mnt")
 
@@ -41,10 +41,8 @@ processes() {
     inside "systemctl show -P MainPID 'assent-*.service'" | grep '^[1-9]' | sort
 }
 
-ok 'lintian finds no error and no warning' lintian --allow-root --fail-on error,warning "$BUILD"/*.changes
-
 if [ ! -d "$base" ]; then
-    ok 'debootstrap' debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus bookworm "$WORK/base" ${MIRROR-} || finish
+    ok 'debootstrap' debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus trixie "$WORK/base" ${MIRROR-} || finish
     mv "$WORK/base" "$base"
 fi
 cp -a "$base" "$WORK/root"

@@ -34,7 +34,7 @@ is 'and call no package tool' "$(cat "$WORK/apt.calls")" ''
 said=$(HIDDEN=mimalloc run_make can-build 2>&1)
 like 'the first build mentions mimalloc' "$said" 'mimalloc was not found'
 link=$(HIDDEN=mimalloc run_make -n "$WORK/build/assent-coordinator" CFLAGS=-DMINE | grep -e '-o .*\(r\|r/main.o\)$')
-like "CFLAGS on the command line add to the build's own" "$link" '-DMINE -std=c2[3x]'
+like "CFLAGS on the command line add to the build's own" "$link" '-DMINE -std=c23'
 is 'the daemons link without mimalloc' "$(grep -c -e -luv <<<"$link") $(grep -c mimalloc <<<"$link")" '1 0'
 
 [ -e "$WORK/modules/msgpack-c.pc" ] || mv "$WORK"/modules/msgpack{,-c}.pc
@@ -46,6 +46,17 @@ printf '%s\n' {Name,Description}': curl' 'Version: 7.81.0' >"$WORK/modules/libcu
 fails 'a library that is too old is named' 2 'version 7.87 or later \(found 7.81.0\)' run_make has-libcurl
 is 'and make leaves its programs out' "$(run_make -n all | grep -c participant/service/)" 0
 sed -i s/7.81/7.87/ "$WORK/modules/libcurl.pc"
+
+# ---- the compiler is too old ----
+
+gcc_14="$CC -w -U__GNUC__ -D__GNUC__=14"
+printf 'ID=debian\nVERSION_ID="%s"\n' 12 >"$WORK/debian-12"
+printf 'ID=debian\nVERSION_ID="%s"\n' 13 >"$WORK/debian-13"
+OS_RELEASE=$WORK/debian-12 fails 'make names the compiler to install' 2 'is GCC 14. Assent needs GCC 16' run_make CC="$gcc_14"
+ok 'and compiles nothing' test ! -e "$WORK/build"
+OS_RELEASE=$WORK/debian-12 ok 'make demo still does the other set-up' run_make with-programs MAKE=true CC="$gcc_14"
+OS_RELEASE=$WORK/debian-13 ok "Debian 13's own compiler is accepted" run_make can-build CC="$gcc_14"
+OS_RELEASE=$WORK/debian-13 fails 'an older one is not' 2 'is GCC 13' run_make can-build CC="${gcc_14/%14/13}"
 
 # ---- libraries are missing ----
 
