@@ -1,7 +1,7 @@
 # A PostgreSQL and a MariaDB of the test's own, on sockets in $WORK, for tests that have sourced lib.sh. In both a
 # user `app` without special privileges owns a database `bank`, with account(name, balance). In the cluster file
 # they are the participants `ledger` (PostgreSQL, dc1) and `shop` (MariaDB, dc2). A test that calls with_mysql
-# also gets `depot` (MySQL). MariaDB and MySQL have a synced binary log. POSTGRESQL=18 and MYSQL=8.0.29 select
+# also gets `depot` (MySQL). MariaDB and MySQL have a synced binary log. POSTGRESQL=18 and MYSQL=8.4 select
 # other versions, from conda-forge, and MARIADB=trixie selects that Debian release's server. With PRIVILEGES=least, `app` has
 # only the documented privileges in MariaDB and MySQL, and the functions `shop` and `depot` connect as `owner`.
 

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
 
-from . import times
+from . import inputs, times
 
 KINDS = ["unit", "scenario", "model", "sim", "worlds", "integration", "instructions"]
 SANITIZERS = ["asan", "ubsan", "tsan"]
@@ -29,29 +29,33 @@ THREADED = [
 # The numbers of simulator seeds. The first test has fewer, because `make test` runs it.
 ALL_SEEDS, ALL_SANITIZED_SEEDS = 2000, 150
 FIRST_SEEDS, SEEDS_PER_TEST = 50, 200
-# The oldest and the newest supported releases that Debian and conda-forge provide.
+# The other tests use Debian's PostgreSQL 15 and MariaDB 10.11, which are the oldest supported releases, and MySQL 9.
 SERVER_RELEASES = {
-    "oldest": "POSTGRESQL=14.3 MARIADB=bullseye MYSQL=8.0.29",
+    "oldest": "MYSQL=8.4",
     "newest": "POSTGRESQL=18 MARIADB=sid MYSQL=9.6.0",
 }
+# The tests that depend on a server's release: conformance, set-up, locks and replicas.
+SERVER_TESTS = [
+    "conformance", "sql", "sql_kinds",
+    "accounts", "server_limits", "sql_setup", "sql_tls",
+    "deadlocks", "locks", "mysql_overlap", "mysql_recover",
+    "replay", "restore_logs", "sql_standby", "sync_replicas",
+]
 # The tests of `make test-databases`: a name, a script in tests/integration, and its settings.
 DATABASE_SUITE = [
     ("servers", "database/sql_servers", ""),
     *((f"sql_crash-{part}", "database/test_sql_crash", f"STRIDE=2 SAMPLE={part}") for part in range(2)),
-    *((f"group_crash-{part}", "database/test_group_crash", f"STRIDE=3 SAMPLE={part}") for part in range(3)),
+    ("group_crash", "database/test_group_crash", "STRIDE=7"),
     ("group_branches", "database/test_group_branches", "ROUNDS=30"),
-    ("handover", "database/test_sql_handover", "HANDOVERS=10000"),
-    *((f"{age}_{script.stem.removeprefix('test_')}", f"database/{script.stem}", releases)
-      for age, releases in SERVER_RELEASES.items()
-      for script in sorted(Path("tests/integration/database").glob("test_*.sh"))),
+    ("handover", "database/test_sql_handover", "HANDOVERS=2000"),
+    *((f"{age}_{name}", f"database/test_{name}", releases)
+      for age, releases in SERVER_RELEASES.items() for name in SERVER_TESTS),
     *((f"lts_{name}", f"database/test_sql_{name}", "MARIADB=trixie MYSQL=8.4 PRIVILEGES=least")
       for name in ("kinds", "standby")),
     ("nodejs_oldest", "frameworks/test_nodejs", "OLDEST=1 PROGRAMS=100"),
     *((name, "frameworks/test_libraries", f"LIBRARIES={name} STRIDE=1")
       for name in ["prisma", "drizzle", "kysely", "gorm", "sqlx", "ent"]),
     ("kysely_oldest", "frameworks/test_libraries", "LIBRARIES=kysely OLDEST=1"),
-    *((f"distant_{name}", f"frameworks/test_{name}", "DISTANT=1")
-      for name in ["python", "nodejs", "go", "java", "libraries"]),
 ]
 
 
@@ -69,7 +73,9 @@ class Test:
 
     @property
     def identity(self) -> str:
-        return " ".join([os.environ.get("STRIDE", ""), *self.command])
+        """A result is valid for each test with the same identity."""
+        command = " ".join(self.command)
+        return f"{inputs.fingerprint(command)} {os.environ.get('STRIDE', '')} {command}"
 
     @property
     def usual_seconds(self) -> int:

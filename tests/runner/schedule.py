@@ -12,8 +12,8 @@ import sys
 import tempfile
 import time
 from collections import deque
+from collections.abc import Callable
 from pathlib import Path
-from typing import TextIO
 
 from .job import Job
 from .plan import Test, sample
@@ -48,8 +48,8 @@ class Load:
 
 
 class Pool:
-    def __init__(self, tests: list[Test], passed: TextIO) -> None:
-        self.passed = passed
+    def __init__(self, tests: list[Test], on_pass: Callable[[Test], None]) -> None:
+        self.on_pass = on_pass
         ordered = sorted(tests, key=lambda test: -test.usual_seconds)  # The short ones fill the end.
         self.timed = deque(test for test in ordered if test.timed)
         self.untimed = deque(test for test in ordered if not test.timed)
@@ -69,7 +69,7 @@ class Pool:
             self.ended.append(job)
             print(job.conclude(), flush=True)
             if not job.failed and not job.skipped:
-                print(job.test.identity, file=self.passed)
+                self.on_pass(job.test)
         lanes = sum(job.test.timed for job in self.running)
         for job in self.running:  # At the end, the simulators must not wait for the machine's other work.
             job.give_way(not job.test.timed and (lanes > 0 or bool(self.timed)))
@@ -109,15 +109,15 @@ def summarize(jobs: list[Job], seconds: float) -> None:
     print(f"{counts}, {len(skipped)} skipped" if skipped else counts)
 
 
-def run(tests: list[Test], passed: TextIO) -> list[Job]:
-    """Runs the tests, prints their results, and lists the good ones in `passed`. A signal stops all, and then exits."""
+def run(tests: list[Test], on_pass: Callable[[Test], None] = lambda _: None) -> list[Job]:
+    """Runs the tests, prints their results, and reports the good ones. A signal stops all, and then exits."""
     signals: list[int] = []
     under_nohup = signal.getsignal(signal.SIGHUP) == signal.SIG_IGN
     for number in signal.SIGINT, signal.SIGTERM, signal.SIGHUP:
         signal.signal(number, lambda received, _: signals.append(received))
     if under_nohup:  # The tests would inherit SIG_IGN, but not a handler.
         signal.signal(signal.SIGHUP, lambda *_: None)
-    pool = Pool(tests, passed)
+    pool = Pool(tests, on_pass)
     began = shown = time.monotonic()
     print(f"Running {len(tests)} test{'s' * (len(tests) != 1)} with SAMPLE={sample()}.", flush=True)
     with tempfile.TemporaryDirectory() as folder:

@@ -58,7 +58,7 @@ for db in "${databases[@]:1}"; do
     else
         "$mysql_tools/mysqlbinlog" --no-defaults --include-gtids="$gtid" "$WORK"/depot/data/binlog.[0-9]* >"$WORK/depot.sql"
     fi
-    # MariaDB 11.8 gets past the table without a key, and 10.5 cannot read the unfiltered log, so they lack this control.
+    # MariaDB 11.8 gets past the table without a key, so it lacks this control.
     if [ "$db" = depot ] || [ -z "${MARIADB-}" ]; then
         replay "$db" cat
         like "$db: the log's own order stops" "$(grep -a ^ERROR "$WORK/replayed")" 'ERROR 1205'

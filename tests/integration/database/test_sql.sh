@@ -131,7 +131,6 @@ for code in text:713 text:00713; do
 done
 is 'a parameter has the type that its column has by then' "$(told '.statements[0].rows')" '[["00713"]]'
 delete='MERGE INTO zip USING (SELECT) s ON true WHEN MATCHED THEN DELETE'
-[[ $(ledger 'SHOW server_version') != 14.* ]] || delete='DELETE FROM zip' # PostgreSQL 14 has no MERGE.
 txn "${T[@]}" sql ledger "$delete" rows=2 , \
     sql ledger 'SELECT $1::bool, $2::float8, $3::jsonb, $4::uuid = $4' true 0.1 '{"a": 1}' "$txid"
 is 'MERGE, and more types' "$(told '.statements[1].rows')" '[["t","0.1","{\"a\": 1}","t"]]'

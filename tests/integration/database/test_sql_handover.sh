@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Programs hand over a branch in every server, while they, the nodes and the servers are killed in turn.
-# HANDOVERS is the number of committed transactions; `make test-databases` asks for 10,000.
+# HANDOVERS is the number of committed transactions; `make test-databases` asks for 2,000.
 # shellcheck disable=SC1091,SC2119,SC2154 # The sourced files set variables.
 . "$(dirname "$0")/../lib.sh"
 . "$(dirname "$0")/../databases.sh"

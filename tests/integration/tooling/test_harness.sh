@@ -26,6 +26,8 @@ is 'concurrent callers get different ports' "$(awk '{ for (i = 0; i < 5; i++) pr
 mkdir -p "$WORK"/tree/{build/release,tests/integration/some,chaos,clients,coordinator,include,lib,participant,tools}
 cp -r --parents tests/{release,run,runner,sample,selectors.sh,times} tests/integration/{lib,ports}.sh "$WORK/tree"
 cd "$WORK/tree" || exit 1
+printf '%s\n' build ran resumed passed >.gitignore
+git init -q
 
 # run_test BODY [OPTION]: runs a test that has one good check and this body.
 run_test() {
@@ -60,8 +62,24 @@ like "the summary quotes a report from a node's log" \
     "$(run_test "echo 'a.c:1: runtime error: shift' >\$WORK/log; is sum 3 4" | sed '1,/The slowest/d')" \
     'not ok 2 - sum' 'runtime error: shift'
 
-for body in 'echo a >>ran; exit 1' 'echo b >>ran' 'echo c >>ran'; do run_test "$body" --resume=resumed >/dev/null; done
-is 'a resumed run omits only a test that has passed' "$(xargs <ran)" 'a b'
+for body in 'echo a >>ran; exit 1'{,} 'echo b >>ran'{,} 'echo c >>ran'; do run_test "$body" --resume=resumed >/dev/null; done
+is 'a resumed run omits only a test that has passed and is unchanged' "$(xargs <ran)" 'a a b c'
+
+# repeated_after BODY FILE...: changes one file after the other, and prints those for which the test runs again.
+repeated_after() {
+    local file
+    run_test "$1" --resume=resumed >/dev/null
+    for file in "${@:2}"; do
+        mkdir -p "$(dirname "$file")" && echo '# A change.' >>"$file"
+        [[ $(TEST=test_it run_test "$1" --resume=resumed) == *'in an earlier run'* ]] || echo "$file"
+    done | xargs
+}
+changes=(lib/b.c tests/integration/{ports.sh,some/helper.py,other/helper.sh} docs/page.md tests/unit/lib/test_other.c tests/times)
+is "it repeats a test after a change to the product, a shared file or a helper in the test's folder" \
+    "$(repeated_after true "${changes[@]}")" "${changes[*]:0:3}"
+is 'or to a helper or a page that the test uses' \
+    "$(repeated_after '. tests/integration/other/helper.sh; cat docs/page.md' "${changes[@]}")" "${changes[*]:0:5}"
+rm -r tests/unit
 
 for commands in false 'false | sort' 'false | grep word' 'grep word absent 2>/dev/null'; do
     fails "a check that expects no output requires success: $commands" 1 '^1 passed, 1 failed$' \
@@ -118,16 +136,20 @@ like 'unless it needs a disk' "$(MEMORY_DIR=$WORK/memory run_test "is 'the place
 fails 'an unknown kind is refused' 64 "'units' is not a kind" tests/run build/release units
 TEST=absent fails 'and so is a selection without tests' 64 "no test has 'absent'" tests/run build/release integration
 
-printf '%s\n' 'release: ; @tests/release $(TARGETS)' 'good: ; @true' 'filtered: ; test -n "$(TEST)"' 'edits: ; echo >>left' \
+printf '%s\n' 'release: ; @tests/release $(TARGETS)' 'good:' $'\t@ls tests/model' 'filtered: ; test -n "$(TEST)"' 'edits: ; echo >>left' \
     'skips: ; @$(RUN_TESTS) build/release integration' >Makefile
-echo build >.gitignore
+mkdir tests/model && touch tests/model/a.pml
 run_test 'skip "no moon"' >/dev/null
 commit() { git add . && git -c user.name=test -c user.email=test@example.org commit -qm test; }
-git init -q && commit
+commit
 ok 'a release target passes' make release TARGETS=good
 fails 'and is not repeated' 0 'good, in an earlier run' make release TARGETS=good
-echo 'A change.' >>lib/notes.md && commit
-fails 'it is repeated after any change' 0 'good, in [0-9]+ s' make release TARGETS=good
+echo '# A change.' | tee -a lib/notes.md >>tests/integration/some/test_it.sh && commit
+fails 'not even after a change to a page and to another test' 0 'good, in an earlier run' make release TARGETS=good
+for file in lib/a.c tests/model/a.pml; do
+    echo '/* A change. */' >>$file && commit
+    fails "it is repeated after a change to $file" 0 'good, in [0-9]+ s' make release TARGETS=good
+done
 fails 'a release run cannot be filtered' 2 '^FAIL  filtered' make release TARGETS=filtered TEST=some
 fails 'a skipped check fails it' 2 '^FAIL  skips: it has skipped checks' make release TARGETS=skips
 fails 'an edit during the run fails it' 2 'sources have changed' make release TARGETS=edits
