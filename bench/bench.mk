@@ -5,6 +5,10 @@
 bench: ## develop: list the benchmarks and their parameters
 	@$(call list-targets,bench) | expand -t 20
 
+# These benchmarks have limits, so `make test-release` runs them.
+RELEASE_BENCHMARKS := availability latency bench-majority bench-overload bench-takeover bench-managers bench-locks \
+                      bench-points bench-spring bench-levels
+
 # $(call pass,NAME,--option) gives "--option VALUE" if the variable NAME is set.
 pass = $(if $($(1)),$(2) "$($(1))")
 

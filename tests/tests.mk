@@ -162,7 +162,8 @@ test-all: deps-test-all ## test: all tests, including the models, browsers, brok
 
 # Every target of the help's group "long" is a release target. The exceptions are a report and repetitions of other tests.
 LONG_TARGETS    = $(shell sed -nE 's/^([a-z-]+):.*.. long: .*/\1/p' $(MAKEFILE_LIST))
-RELEASE_TARGETS = tidy lint typecheck test-all $(filter-out test-release coverage ubsan test-kafka,$(LONG_TARGETS))
+RELEASE_TARGETS = tidy lint typecheck test-all $(filter-out test-release coverage ubsan test-kafka,$(LONG_TARGETS)) \
+                  $(RELEASE_BENCHMARKS)
 test-release: ## long: all that must pass before a release, which takes hours and can be resumed (as root); TARGETS="..." for some
 	@LONG_SEEDS=$${LONG_SEEDS:-5000} tests/release $(or $(TARGETS),$(RELEASE_TARGETS))
 

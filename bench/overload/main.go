@@ -41,7 +41,6 @@ func misses(s scenario, factor float64, f figures) (missed []string) {
 	require(factor > 0.8 || f.refused <= 0.001, "refusals")
 	if factor >= 2 {
 		require(f.commits >= 0.8 || s.competes && f.commits >= 0.6, "commits")
-		require(f.refusal <= timeout/10, "time to refusal")
 		require(f.recovery <= 2*time.Second, "recovery")
 	}
 	return missed

@@ -20,6 +20,8 @@ RECORDS = {".ci/verified", "tests/times"}
 # These tests and targets examine the whole tree. A target that calls the runner leaves the choice to the runner.
 NEEDS_EVERYTHING = re.compile(r"RUN_TESTS|tests/tidy/|mypy|\btsc\b|tests/integration/(tooling|packages)/test_")
 READS_PAGES = re.compile(r"blocks_of|commands_of|as_shown|docs/|\.md\b")
+# A recipe refers to these folders without a path below tests/.
+OTHER_SIGNS = {"bench/": "bench", "## bench:": "bench", "SIM)": "sim", "$(SCENARIO)": "scenario"}
 COMMENT = re.compile(r"^\s*(#(?!include)|//|/?\* ).*", re.M)
 
 
@@ -87,7 +89,7 @@ def references(text: str) -> tuple[frozenset[str], frozenset[str]]:
     words = set(re.findall(r"\btest_\w+|\w+\.sh\b", text))
     named = {name for word in words for name in scripts().get(word, [])}
     places = set(re.findall(r"(?:tests/(?:integration/)?|\.\./)(\w+)", text))
-    places |= {place for place, sign in (("bench", "bench/"), ("sim", "SIM)")) if sign in text}
+    places |= {place for sign, place in OTHER_SIGNS.items() if sign in text}
     helpers = {name for folder, names in folders().items() if Path(folder).name in places for name in names}
     followed = named | {name for name in helpers if not name.endswith(".sh")}
     return frozenset(named | helpers | (pages() if READS_PAGES.search(text) else set())), frozenset(followed)
@@ -110,7 +112,7 @@ def fingerprint(command: str) -> str:
 def target_fingerprint(target: str) -> str:
     """A target without a recipe of its own depends on every file."""
     makefiles = "".join(code(name) for name in sorted(files()) if name == "Makefile" or name.endswith(".mk"))
-    recipes = re.findall(rf"^{re.escape(target)}:.*\n((?:\t.*\n)+)", makefiles, re.M)
+    recipes = re.findall(rf"^{re.escape(target)}:.*\n(?:\t.*\n)+", makefiles, re.M)
     return fingerprint("".join(recipes)) if recipes else digest(files())
 
 

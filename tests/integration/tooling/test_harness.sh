@@ -17,7 +17,7 @@ done)" ''
 is 'the release tests run every test file' "$(names build/release | sed -n 's|.*/test_|test_|p' | sort)" \
     "$(find tests/{unit,integration} -name 'test_*.c' -o -name 'test_*.sh' | sed 's|.*/||; s/\.[a-z]*$//' | sort)"
 like 'and the long suites' "$(make -n test-release)" ' test-all ' ' test-databases ' ' chaos-databases ' ' chaos-services ' \
-    ' test-crashes ' ' model ' ' fuzz '
+    ' test-crashes ' ' model ' ' fuzz ' ' bench-overload '
 
 for _ in {1..20}; do free_ports 5 >>"$WORK/ports" & done
 wait

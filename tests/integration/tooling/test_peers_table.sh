@@ -17,8 +17,8 @@ row() {
     awk -v p="$1" -v c="$2" -v s="$3" '$1 == p && $2 == c && $3 == s { $1 = $2 = $3 = ""; print substr($0, 4) }' "$WORK/table"
 }
 
-# target WHAT PARTICIPANTS
-target() {
+# ratio WHAT PARTICIPANTS
+ratio() {
     grep -F "$1" "$WORK/table" | sed "s|^$1 *||" | awk -v p="$2" '$1 == p { $1 = ""; print substr($0, 2) }'
 }
 
@@ -50,9 +50,9 @@ is "ratios are medians of the rounds' own" "$(row 2 64 postgres)" \
 is 'the median of two is between them; what was not measured is a dash' "$(row 3 64 mariadb)" \
     '1500 1000-2000 5 9 20 0.13 8 100 10 0 5.5 - 0.2'
 
-is 'a target takes the faster way of each round' "$(target '64 clients, F=0, tx/s over PostgreSQL' 2)" '>= 3 8 met'
-is 'a target that is just missed' "$(target '64 clients, F=1, tx/s over PostgreSQL' 2)" '>= 2.3 2.29 missed'
-is 'p99 over p50' "$(target '64 clients, F=0, p99 over p50' 2)" '<= 4 4 met'
-is 'the targets of three participants are theirs' "$(target '64 clients, F=0, tx/s over MariaDB' 3)" '>= 2.8 5.5 met'
-is 'a peer that was left out is not judged' "$(target '64 clients, F=0, tx/s over MariaDB' 2)" '>= 2.8 - not measured'
+is 'a ratio takes the faster way of each round' "$(ratio '64 clients, F=0, tx/s over PostgreSQL' 2)" 8
+is 'it has two decimals' "$(ratio '64 clients, F=1, tx/s over PostgreSQL' 2)" 2.29
+is 'p99 over p50' "$(ratio '64 clients, F=0, p99 over p50' 2)" 4
+is 'the ratios of three participants are theirs' "$(ratio '64 clients, F=0, tx/s over MariaDB' 3)" 5.5
+is 'a peer that was left out has no ratio' "$(ratio '64 clients, F=0, tx/s over MariaDB' 2)" -
 finish
