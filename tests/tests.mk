@@ -6,7 +6,7 @@ TEST_PACKAGES := libcmocka-dev curl git iproute2 jq procps python3 sqlite3 xz-ut
 EXTENDED_PACKAGES = spin $(SINK_PACKAGES) $(SERVER_PACKAGES) $(KAFKA_PACKAGES) $(LINT_PACKAGES) \
                     redis-server prometheus nginx-light haproxy chromium chromium-driver valgrind gnuplot-nox \
                     openssl pgbouncer python3-dev python3-pymysql zsh mandoc systemd node-typescript $(call unless-there,npm,npm) \
-                    mariadb-backup mariadb-client tmux \
+                    mariadb-backup mariadb-client tmux faketime \
                     python3-pip python3-psycopg2 \
                     $(call unless-there,javac,default-jdk-headless)
 LINT_PACKAGES := clang-format-22 clang-tidy-22 shellcheck python3-venv

@@ -3,6 +3,7 @@
 # written it, and says in which state it was left.
 . "$(dirname "$0")/../lib.sh"
 
+without_comments() { grep -v '^ *#'; }
 json() { "$ASSENT" "$@" -o json 2>&1; }
 values() { json scan "$1" | jq -c '[.entries[].value | tonumber] | [length, add]'; }
 
@@ -21,13 +22,13 @@ holds() {
         '^\[15,20\] \[15,20\]$|^\[15,21\] \[15,21\]$'
 }
 
-for archive in tests/integration/released/*.tar.xz; do
+for archive in tests/integration/released/format-*.tar.xz; do
     release=$(basename "$archive" .tar.xz)
     cluster=$WORK/$release
     mkdir "$cluster"
     ok "$release: unpacked" tar -C "$cluster" -xJf "$archive"
     ok "$release: the active file is found through a data directory" \
-        cmp <("$ASSENT" map --save - --data "$cluster/dc1-p" 2>/dev/null) "$cluster/cluster.yaml"
+        cmp <("$ASSENT" map --save - --data "$cluster/dc1-p" 2>/dev/null | without_comments) <(without_comments <"$cluster/cluster.yaml")
     base_port=$(free_ports 6)
     for i in {0..5}; do sed -i "s/:710$i\"/:$((base_port + i))\"/" "$cluster/cluster.yaml"; done
     cluster_nodes
@@ -44,8 +45,10 @@ for archive in tests/integration/released/*.tar.xz; do
     ok "$release: it settles" settled
     ok "$release: every node stops" stop_all
     ok "$release: every node has the same outcomes" atomic
-    like "$release: format 2 stays, so that there is a way back; 3 becomes 4, and 4 and 5 stay" \
-        "$release $(sqlite3 -readonly "$cluster/dc1-p/node.db" 'PRAGMA user_version')" '^format-(2 2|3 4|4 4|5 5)$'
+    [ "$release" != format-6 ] ||
+        is "$release: the restored participant keeps its format" "$(sqlite3 -readonly "$cluster/dc3-p/node.db" 'PRAGMA user_version')" 6
+    like "$release: formats 2 and 3 become 4, and later ones stay" \
+        "$release $(sqlite3 -readonly "$cluster/dc1-p/node.db" 'PRAGMA user_version')" '^format-([234] 4|[56] 5)$'
     ok "$release: every node starts again" start_all
     is "$release: the long value is there" "$(value_of long)" "$(seq -s, 2000)"
     holds "$release, started again:" 5
