@@ -33,6 +33,9 @@ KEYS = os.environ.get("MEMBER_KEYS")  # If it is set, each member also writes a 
 SQL_ERRORS, HTTP_ERRORS = (psycopg2.Error, pymysql.Error), (OSError, http.client.HTTPException)
 TIMEOUT = os.environ.get("MEMBER_TIMEOUT", "20s")
 SIZE = 8
+# The evidence of a generated id expires after a minute. An id with this suffix counts as chosen, and keeps its evidence.
+CHOSEN = "-chosen"
+suffixes = itertools.cycle(["", CHOSEN] if os.environ.get("CHOSEN_IDS") else [""])
 sessions = {}
 
 
@@ -108,7 +111,7 @@ def insert(database):
 
 class Member:
     def __init__(self, way):
-        self.id = f"{time.time_ns() // 10**6:012x}{os.urandom(8).hex()}"
+        self.id = f"{time.time_ns() // 10**6:012x}{os.urandom(8).hex()}" + next(suffixes)
         self.way, self.branches, self.fails, self.answer = way, {}, False, {}
         self.ops = [{"op": "put", "key": KEYS + self.id, "value": ""}] if KEYS else []
 
@@ -272,7 +275,7 @@ def load(*ways):
 
 def repeat(restored=""):
     """Repeats or cancels each id that has committed in a group. The evidence of an old generated id may be gone."""
-    known = 0
+    chosen = 0
     for number, first in enumerate(member for member in recorded() if member.get("group", 1) > 1):
         member = Member(first["way"])
         member.id, member.ops = first["id"], first["ops"]
@@ -280,10 +283,10 @@ def repeat(restored=""):
         forgotten = "FORGOTTEN"
         if restored and first["branches"] and answer.get("reason") == "FORGOTTEN":  # They name the earlier cluster.
             answer, forgotten = call("GET", f"/v1/txn/{member.id}"), "NOT_FOUND"
-        is_old = restored and time.time() - int(member.id[:12], 16) / 1000 > 60
+        is_old = restored and not member.id.endswith(CHOSEN) and time.time() - int(member.id[:12], 16) / 1000 > 60
         assert answer["status"] == "committed" or (is_old and answer["reason"] == forgotten), (first, answer)
-        known += answer["status"] == "committed"
-    assert known > 0
+        chosen += member.id.endswith(CHOSEN)
+    assert chosen > 0
 
 
 def release():

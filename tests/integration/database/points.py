@@ -5,7 +5,7 @@ import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from members import DATABASES, GATEWAY, KEYS, SQL_ERRORS, WORK, call, connect, recorded, run
+from members import CHOSEN, DATABASES, GATEWAY, KEYS, SQL_ERRORS, WORK, call, connect, recorded, run
 
 import assent
 
@@ -65,12 +65,13 @@ def restored(timestamp):
     assert 0 < len(kept) < len(committed), (len(kept), len(committed))
     for name in DATABASES:
         assert sorted(run(name, "SELECT id FROM joined")) == kept, name
+    assert any(id.endswith(CHOSEN) for id in kept), kept
     assert len(list(db.scan(KEYS))) == len(kept)
     for member in committed:
         answer = call("GET", f"/v1/txn/{member['id']}")
         found = [db.get(prefix + member["id"]) is not None for prefix in (KEYS, "_txn/")]
         # A database deletes the evidence of a generated id after a minute, and cannot vouch for it after a restore.
-        is_old = (int(timestamp) - int(member["timestamp"])) >> 16 > 50000
+        is_old = not member["id"].endswith(CHOSEN) and (int(timestamp) - int(member["timestamp"])) >> 16 > 50000
         has_committed = answer["status"] == "committed" or is_old and "has committed, but" in answer.get("message", "")
         assert {*found, has_committed} == {member["id"] in kept}, (member, found, answer)
 

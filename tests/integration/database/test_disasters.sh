@@ -38,6 +38,7 @@ old=$RELEASED/build/release
 servers_make
 for db in ledger shop; do $db 'CREATE TABLE item (number serial PRIMARY KEY, id varchar(40))'; done
 members_make
+export CHOSEN_IDS=1
 standbys_make
 ASSENT=$old/assent databases_cluster first
 receipts_get_follower

@@ -19,7 +19,7 @@ for name in postgresql mariadb; do systemctl stop $name && systemctl start $name
 databases_cluster c
 ok 'the cluster starts' start_all || finish
 gateway_start
-export MEMBER_KEYS=members/
+export CHOSEN_IDS=1 MEMBER_KEYS=members/
 members_start statements
 members_start bare branches
 ok 'the load runs' members_combine

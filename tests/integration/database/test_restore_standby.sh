@@ -20,7 +20,7 @@ databases_cluster c --standbys 1
 ok 'the cluster starts' start_all || finish
 ok 'the standbys are ready' eventually standbys_ready 1 || finish
 gateway_start
-export MEMBER_KEYS=members/ MEMBER_TIMEOUT=5s
+export CHOSEN_IDS=1 MEMBER_KEYS=members/ MEMBER_TIMEOUT=5s
 members_start statements branches
 ok 'the base backups are taken' typed 'Take base backups' || finish
 ok 'the load runs' members_commit statements branches
