@@ -31,22 +31,6 @@ static void fuzz_body(struct bytes body)
     plan_free(&plan);
 }
 
-/* Stored receipts have the hash of this text. */
-static void check_written_as_by_jansson(struct bytes body, size_t flags)
-{
-    struct refusal no;
-    struct writer ours = {0};
-    json_t *json = json_text_read(body, &no);
-    if (json == NULL)
-        return;
-    char *theirs = json_dumps(json, JSON_COMPACT | flags);
-    json_text_write(json, flags, &ours);
-    assert(bytes_equal(writer_view(&ours), bytes_of_text(theirs)));
-    free(theirs);
-    writer_free(&ours);
-    json_decref(json);
-}
-
 static void check_written_again(const struct target *t)
 {
     struct target back;
@@ -106,9 +90,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (message.len > 0 && (message.data < data || message.data + message.len > data + size))
         abort();
     fuzz_body(bytes_of(data, size));
-    check_written_as_by_jansson(bytes_of(data, size), 0);
-    check_written_as_by_jansson(bytes_of(data, size), JSON_SORT_KEYS);
-    check_written_as_by_jansson(bytes_of(data, size), JSON_ENSURE_ASCII);
     fuzz_head(bytes_of(data, size));
     fuzz_url(url);
     receipt_parse(bytes_of(data, size), (uint8_t[32]){0}, &receipt);

@@ -6,7 +6,6 @@
 /* Parsed, the three bytes "{}," take some hundred: the size of a body does not bound its memory. */
 #define VALUES_MAX  200000u
 #define VALUE_BYTES 256u /* a parsed value and its share of a step of the plan */
-#define MEMBERS_MAX 8u   /* of an object that is written here */
 
 static size_t count_values(struct bytes text)
 {
@@ -64,112 +63,7 @@ static int append(const char *text, size_t len, void *out)
     return 0;
 }
 
-/* What follows gives the same bytes as json_dumps() with JSON_COMPACT, which takes several times as
- * long: it looks for cycles, and decodes every character. Whatever needs care is left to it. */
-
-static void write_by_jansson(const json_t *json, size_t flags, struct writer *out)
-{
-    json_dump_callback(json, append, out, JSON_COMPACT | JSON_ENCODE_ANY | flags);
-}
-
-static bool needs_no_escape(struct bytes text)
-{
-    for (size_t i = 0; i < text.len; i++)
-        if (text.data[i] < ' ' || text.data[i] > '~' || text.data[i] == '"' || text.data[i] == '\\')
-            return false;
-    return true;
-}
-
-static void write_quoted(struct bytes text, struct writer *out)
-{
-    writer_u8(out, '"');
-    writer_raw(out, text.data, text.len);
-    writer_u8(out, '"');
-}
-
-static bool is_ascii(struct bytes text)
-{
-    for (size_t i = 0; i < text.len; i++)
-        if (text.data[i] > 0x7f)
-            return false;
-    return true;
-}
-
-static void write_escaped(struct bytes text, struct writer *out)
-{
-    static const char letter['\\' + 1] = {['\b'] = 'b', ['\t'] = 't', ['\n'] = 'n', ['\f'] = 'f',
-                                          ['\r'] = 'r', ['"'] = '"',  ['\\'] = '\\'};
-    writer_u8(out, '"');
-    for (size_t i = 0; i < text.len; i++) {
-        const uint8_t c = text.data[i];
-        if (c < sizeof letter && letter[c] != 0)
-            writer_raw(out, (char[]){'\\', letter[c]}, 2);
-        else if (c < ' ')
-            writer_raw(out, (char[]){'\\', 'u', '0', '0', "01"[c >> 4], "0123456789ABCDEF"[c & 15]},
-                       6);
-        else
-            writer_u8(out, c);
-    }
-    writer_u8(out, '"');
-}
-
-static void write_object(json_t *object, size_t flags, struct writer *out)
-{
-    struct {
-        struct bytes name;
-        json_t *value;
-    } member[MEMBERS_MAX];
-    size_t n = 0;
-    for (void *i = json_object_iter(object); i != NULL; i = json_object_iter_next(object, i)) {
-        const struct bytes name = bytes_of_text(json_object_iter_key(i));
-        if (n == MEMBERS_MAX || !needs_no_escape(name)) {
-            write_by_jansson(object, flags, out);
-            return;
-        }
-        size_t at = n++;
-        for (; flags == JSON_SORT_KEYS && at > 0 && bytes_compare(name, member[at - 1].name) < 0;
-             at--)
-            member[at] = member[at - 1];
-        member[at].name = name;
-        member[at].value = json_object_iter_value(i);
-    }
-    writer_u8(out, '{');
-    for (size_t i = 0; i < n; i++) {
-        if (i > 0)
-            writer_u8(out, ',');
-        write_quoted(member[i].name, out);
-        writer_u8(out, ':');
-        json_text_write(member[i].value, flags, out);
-    }
-    writer_u8(out, '}');
-}
-
-static void write_array(const json_t *array, size_t flags, struct writer *out)
-{
-    writer_u8(out, '[');
-    for (size_t i = 0; i < json_array_size(array); i++) {
-        if (i > 0)
-            writer_u8(out, ',');
-        json_text_write(json_array_get(array, i), flags, out);
-    }
-    writer_u8(out, ']');
-}
-
 void json_text_write(json_t *json, size_t flags, struct writer *out)
 {
-    const struct bytes text = bytes_of(json_string_value(json), json_string_length(json));
-    char digits[WIDE_TEXT_BYTES];
-    if (json_is_object(json))
-        write_object(json, flags, out);
-    else if (json_is_array(json))
-        write_array(json, flags, out);
-    else if (json_is_string(json) && needs_no_escape(text))
-        write_quoted(text, out);
-    else if (json_is_string(json) && is_ascii(text))
-        write_escaped(text, out);
-    else if (json_is_integer(json)) {
-        const char *number = number_text(json_integer_value(json), digits);
-        writer_raw(out, number, strlen(number));
-    } else
-        write_by_jansson(json, flags, out);
+    json_dump_callback(json, append, out, JSON_COMPACT | JSON_ENCODE_ANY | flags);
 }
