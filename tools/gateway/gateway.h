@@ -15,6 +15,7 @@ struct gateway_counts {
     uint64_t answers[GATEWAY_CODES]; /* by HTTP status, since the start */
     uint64_t overloads[BOTTLENECK_KINDS];
     uint64_t deadlocks; /* The reports of blocks that were answered with a deadlock. */
+    uint64_t outdated;  /* The requests that were refused for their low protocol number. */
     uint32_t watchers;
     size_t unsent_bytes; /* of all streams */
     size_t answer_bytes; /* of all other responses that are being built or sent */
@@ -34,6 +35,7 @@ struct gateway {
     } tokens, certificate;
     uint64_t overloaded_until_ms; /* By uv_now(). It has recently turned a request away. */
     uint64_t next_report_ms;      /* By uv_now(). It may then tell the nodes of a refusal. */
+    uint64_t next_outdated_log_ms; /* By uv_now(). It may then log an outdated package. */
     bool revoked;                 /* It has logged that the cluster refuses its key. */
     struct monitor *monitor;
     struct writer top_requests; /* It has pointers to the requests that wait for /top.json. */

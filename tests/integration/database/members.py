@@ -143,7 +143,7 @@ class Member:
         return "PUT", f"/v1/txn/{self.id}?timeout={TIMEOUT}", json.dumps({"ops": self.ops}).encode()
 
     def headers(self, again=True):
-        prefer = "assent-combine=true" + (", assent-finish=caller" if self.way == "bare" else "")
+        prefer = "assent-combine=true, assent-generated-id"
         age = time.time_ns() // 10**6 - int(self.id[:12], 16)
         return {"Content-Type": "application/json", "Prefer": prefer} | ({"Idempotency-Age": age} if again else {})
 

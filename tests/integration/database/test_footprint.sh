@@ -6,13 +6,13 @@
 . "$(dirname "$0")/../gateway.sh"
 export no_proxy=127.0.0.1
 
-# request METHOD ID [OPERATIONS]: prints the status and the reason. It repeats after temporary failures.
+# request METHOD ID [OPERATIONS [curl's options]]: prints the status and the reason. It repeats after temporary failures.
 request() {
     eventually is_answered "$@"
     jq -r '[.status, .reason // empty] | join(" ")' "$WORK/answer"
 }
 is_answered() {
-    [[ $(curl -sS -o "$WORK/answer" -w '%{http_code}' -X "$1" "$gateway_url/v1/txn/$2" ${3:+--json "{\"ops\": [$3]}"}) != 50[34] ]] ||
+    [[ $(curl -sS -o "$WORK/answer" -w '%{http_code}' -X "$1" "$gateway_url/v1/txn/$2" ${3:+--json "{\"ops\": [$3]}"} "${@:4}") != 50[34] ]] ||
         grep -q FORGOTTEN "$WORK/answer"
 }
 generated_id() { printf '%012x%024x' "$(date +%s%3N)" "$RANDOM"; }
@@ -38,10 +38,13 @@ work=$(printf '%s\n' "${databases[@]}" | jq -Rc '{op: "sql", database: ., statem
 # A new map keeps the rows of the minute before it, so the test waits for any id that loses its rows.
 unused=$(generated_id) generated=() expired=
 is 'a chosen id commits' "$(request PUT order-1 "$work")" committed
+lookalikes=()
 one_has_expired() {
     local id
+    id=order-$(generated_id)
+    [ "$(request PUT "$id" "$work")" != committed ] || lookalikes+=("$id")
     id=$(generated_id)
-    [ "$(request PUT "$id" "$work")" != committed ] || generated+=("$id")
+    [ "$(request PUT "$id" "$work" -H 'Prefer: assent-generated-id')" != committed ] || generated+=("$id")
     sleep 4
     for expired in "${generated[@]}"; do
         [ $((0x${expired:0:12} / 1000 + 60)) -lt "$EPOCHSECONDS" ] || return 1
@@ -51,6 +54,8 @@ one_has_expired() {
 }
 ok 'a generated id loses its rows while later ones commit' may_time_out $((2 * DEADLINE + 60)) one_has_expired
 is 'a chosen id keeps them' "$(rows_of order-1)" ${#databases[@]}
+is 'so does each one that is spelled like a generated id' \
+    "$(for id in "${lookalikes[@]}"; do rows_of "$id"; done | sort -u)" ${#databases[@]}
 is 'the generated id is still known' "$(request PUT "$expired" "$work"), $(request DELETE "$expired")" 'committed, committed'
 is 'an old id that was never used is aborted' "$(request DELETE "$unused")" 'aborted ROLLED_BACK'
 like "the journal's size is a metric" "$(curl -sS "$gateway_url/metrics")" '^assent_database_journal_bytes\{.*"shop".* [1-9]'

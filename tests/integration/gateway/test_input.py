@@ -5,7 +5,7 @@ import re
 import select
 import socket
 
-from harness import Case, Gateway, add, eventually, fresh, put
+from harness import Answer, Case, Gateway, add, eventually, fresh, put
 
 
 def exchange(gateway: Gateway, request: str) -> str:
@@ -26,6 +26,24 @@ def head(method: str, url: str, *headers: str) -> str:
 
 
 class Input(Case):
+    def test_the_gateway_serves_its_own_protocol_and_the_one_before(self) -> None:
+        gateway, key, id = self.gateway(), fresh(), fresh()
+
+        def commit(id: str, **headers: str) -> Answer:
+            answer = gateway.call("PUT", f"/v1/txn/{id}", [add(key, 1)], User_Agent="assent-go", **headers)
+            self.assertEqual(answer.headers["Assent-Protocol"], "7")
+            return answer
+
+        for _ in range(2):
+            self.fails(commit(id, Assent_Protocol="5"), 400, "OUTDATED_PACKAGE.*assent-go.*install release 0.6.0")
+        self.fails(commit(id, Assent_Protocol="8", Assent_Future="x"), 400, "OUTDATED_GATEWAY")
+        self.fails(commit(id, Assent_Protocol="seven"), 400, "must be a number")
+        self.fails(commit(id, Assent_Finish="caller"), 400, "unknown header")
+        served = commit(id), commit(fresh(), Assent_Protocol="6"), commit(fresh(), Assent_Protocol="7")
+        self.assertEqual(([each.code for each in served], gateway.value(key)), ([200] * 3, "3"))
+        self.assertRegex(gateway.call("GET", "/metrics").body, rb"\nassent_gateway_outdated_requests_total\S* 2\n")
+        self.assertEqual(len(re.findall("gateway.outdated_package.*assent-go", gateway.log.read_text())), 1)
+
     def test_bad_operations_name_their_cause_and_do_not_use_up_the_id(self) -> None:
         id, key = fresh(), fresh()
         for op, code, said in [

@@ -82,6 +82,6 @@ class Privacy(Case):
             self.assert_no_secret(said)
             self.assertNotIn(self.text, str(said))
 
-    def test_abort_receipts_of_released_gateways_are_still_read(self) -> None:
+    def test_a_stored_abort_receipt_without_encryption_is_read(self) -> None:
         assent("app", "put", "_txn/" + (id := fresh()), "receipt - 86400000 CHECK_FAILED - - in the clear")
         self.fails(self.one.call("GET", f"/v1/txn/{id}"), 409, "CHECK_FAILED: in the clear")

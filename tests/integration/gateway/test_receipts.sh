@@ -19,7 +19,7 @@ order() {
         jq -r '[.status, (.results[] | if .lost then "lost" else (.entries[0] // .).value end)] | join(" ")'
 }
 
-# A released gateway writes no tag. This transaction is what one would have committed for the id.
+# A stored receipt may lack its tag. This transaction commits the id with such a receipt.
 order_untagged() {
     "$ASSENT" txn add dc1/shop/invoice 1 , put "_txn/$1" "$(value_of _txn/order-1 | cut -d ' ' -f 1-4)" >/dev/null
 }
@@ -31,7 +31,7 @@ order_untagged old-1
 order_untagged zz-last
 "$ASSENT" put dc1/shop/price 25 >/dev/null
 is 'a repeat has the same' "$(order order-1)" 'committed 20 20 1'
-is 'also with the receipt of a released gateway' "$(order old-1), $(order zz-last)" 'committed 20 20 2, committed 20 20 3'
+is 'also with a receipt that has no tag' "$(order old-1), $(order zz-last)" 'committed 20 20 2, committed 20 20 3'
 "$ASSENT" put _txn/copy "$(value_of _txn/order-1)" >/dev/null
 is 'a receipt that was copied has no results' "$(order copy)" 'committed lost lost lost'
 # The receipt of this id is in another datacenter than the keys.

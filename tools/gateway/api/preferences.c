@@ -21,17 +21,15 @@ static bool prefers(const char *list, const char *preference)
 bool preferences_read(const struct request *r, struct preferences *out, struct refusal *no)
 {
     const char *combine = request_header(r, "Assent-Combine");
-    const char *finish = request_header(r, "Assent-Finish"), *list = request_header(r, "Prefer");
+    const char *list = request_header(r, "Prefer");
     if (combine != NULL && !is(combine, "true") && !is(combine, "false"))
         return refuse_invalid(no, "the header Assent-Combine must be true or false");
-    /* This header is an offer, which is never taken up. */
-    if (finish != NULL && !is(finish, "caller"))
-        return refuse_invalid(no, "the header Assent-Finish can only be caller");
     if (is(combine, "false") || prefers(list, "assent-combine=false"))
         out->combine = COMBINE_NEVER;
     else if (combine != NULL || prefers(list, "assent-combine=true"))
         out->combine = COMBINE_ALWAYS;
     out->next_names = prefers(list, "assent-next");
+    out->brief_evidence = prefers(list, "assent-generated-id");
     return true;
 }
 

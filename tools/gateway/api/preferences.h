@@ -1,6 +1,5 @@
 /* How a caller wants its transaction to be committed. This is not part of the body, so a repeat may
- * differ in it. Released gateways reject an unknown Assent- header, but ignore the same setting in
- * Prefer (RFC 7240). */
+ * differ in it. The client packages send these settings in the header Prefer (RFC 7240). */
 #ifndef TOOLS_GATEWAY_API_PREFERENCES_H
 #define TOOLS_GATEWAY_API_PREFERENCES_H
 
@@ -11,6 +10,7 @@
 struct preferences {
     enum combine combine;
     bool next_names; /* The answer to a commit should name the branches of the next one. */
+    bool brief_evidence; /* The caller has generated the id, so its rows may be deleted early. */
 };
 
 bool preferences_read(const struct request *r, struct preferences *out, struct refusal *no);

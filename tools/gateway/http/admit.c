@@ -1,6 +1,7 @@
 #include "tools/gateway/http/admit.h"
 
 #include "tools/gateway/http/access.h"
+#include "tools/gateway/http/compatibility.h"
 
 #define METHODS "GET HEAD POST PUT DELETE OPTIONS TRACE PATCH" /* known, if not always allowed */
 
@@ -11,14 +12,14 @@ static bool take_parameter(struct request *r, const char *name, const char *valu
     for (size_t i = 0; i < sizeof known / sizeof *known; i++)
         if (strcasecmp(name + strlen("Assent-"), known[i]) == 0)
             return target_add(&r->target, known[i], bytes_of(value, strlen(value)), no);
-    if (strcasecmp(name, "Assent-Combine") == 0 || strcasecmp(name, "Assent-Finish") == 0)
+    if (strcasecmp(name, "Assent-Combine") == 0)
         return true; /* See api/preferences.h. */
-    if (strcasecmp(name, "Assent-Label") == 0)
+    if (strcasecmp(name, "Assent-Label") == 0 || strcasecmp(name, COMPATIBILITY_HEADER) == 0)
         return true;
     return refuse_invalid(no,
                           "unknown header %.64s; the gateway accepts Assent-Level, Assent-Bound, "
                           "Assent-Session, Assent-Timestamp, Assent-Timeout, Assent-Label, "
-                          "Assent-Combine and Assent-Finish",
+                          "Assent-Combine and Assent-Protocol",
                           name);
 }
 
@@ -62,7 +63,8 @@ static bool find_route(struct exchange *x)
         return refuse(no, 501, "NOT_IMPLEMENTED", "the gateway does not implement the method %.16s",
                       r->head.method);
     char *target = head_take_target(&r->head, x->target, no);
-    if (target == NULL || !target_parse(target, &r->target, no) || !take_fields(r, no))
+    if (target == NULL || !target_parse(target, &r->target, no) || !compatibility_check(r, no) ||
+        !take_fields(r, no))
         return false;
     x->route = routes_find(r, no);
     return x->route != NULL;

@@ -2,6 +2,7 @@
 
 #include <poll.h>
 
+#include "tools/gateway/http/compatibility.h"
 #include "tools/gateway/http/exchange.h"
 #include "tools/gateway/http/json_text.h"
 
@@ -61,6 +62,7 @@ static void respond(struct request *r, unsigned code, const char *content_type,
         MHD_add_response_header(response, "Content-Type", content_type);
     MHD_add_response_header(response, "Cache-Control", "no-store");
     MHD_add_response_header(response, "X-Content-Type-Options", "nosniff");
+    MHD_add_response_header(response, COMPATIBILITY_HEADER, compatibility_number());
     if (code == 503 || code == 504) {
         char seconds[16];
         snprintf(seconds, sizeof seconds, "%u", r->retry_after_s == 0 ? 1 : r->retry_after_s);

@@ -150,7 +150,7 @@ static const char *state_of_databases(const struct once *o)
     return m->request.has_parts ? "committed" : NULL;
 }
 
-/* Released clients treat status 500 as an unknown outcome, so they neither report success nor
+/* The client packages treat status 500 as an unknown outcome, so they neither report success nor
  * repeat the transaction under another id. */
 static void answer_commit(json_t *results, const struct refusal *no, void *arg)
 {

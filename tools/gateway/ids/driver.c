@@ -71,7 +71,11 @@ static void attempt(struct once *o)
         answer_error(o, ASSENT_NO_MEMORY, "");
         return;
     }
-    admin_txn_set_id(t, &o->id);
+    /* A question must allow for deleted rows of any id that has a time, because it may come from
+     * another caller than the commit did. Only the caller of the commit can permit the deletion. */
+    struct sql_id id = o->id;
+    id.is_brief &= o->preferences.brief_evidence;
+    admin_txn_set_id(t, &id);
     admin_txn_repeats(t);
     if (commits)
         admin_txn_set_context(t, &o->trace.context);

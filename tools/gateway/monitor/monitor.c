@@ -86,6 +86,9 @@ static void write_own_metrics(const struct gateway_counts *counts, struct writer
     exposition_family(&x, "gateway_deadlocks_total",
                       "Blocks that this gateway has chosen as the victim of a deadlock.");
     exposition_sample(&x, NULL, (double)counts->deadlocks);
+    exposition_family(&x, "gateway_outdated_requests_total",
+                      "Requests that this gateway has refused because their package is too old.");
+    exposition_sample(&x, NULL, (double)counts->outdated);
     exposition_family(&x, "gateway_watchers", "Watch streams open at this gateway.");
     exposition_sample(&x, NULL, counts->watchers);
     exposition_family(&x, "gateway_unsent_bytes",

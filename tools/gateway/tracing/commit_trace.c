@@ -6,8 +6,8 @@
 #include "lib/wire/random.h"
 #include "tools/gateway/tracing/exporter.h"
 
-/* Released gateways refuse unknown Assent- headers, so the client packages use a preference. The
- * caller frees the result, which is NULL if there is no label. */
+/* The client packages send the label as a preference. The caller frees the result, which is NULL if
+ * there is no label. */
 static char *encoded_label(const struct request *r)
 {
     static const char name[] = "assent-label=";
