@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 )
 
 const toleranceSeconds = 5 * 60
@@ -41,9 +42,10 @@ func loadKeys(file string, secrets []string) ([][]byte, error) {
 		if err != nil {
 			return nil, fmt.Errorf("cannot read the secret file: %w", err)
 		}
-		// Secrets are ASCII, so dropping zero bytes and the byte order mark decodes UTF-16 and UTF-32.
-		decoded := strings.NewReplacer("\x00", "", "\xff\xfe", "", "\xfe\xff", "").Replace(string(text))
-		if err := add(file, decoded); err != nil {
+		if !utf8.Valid(text) {
+			return nil, fmt.Errorf("%s is not in UTF-8; convert it with 'iconv -f ENCODING -t UTF-8'", file)
+		}
+		if err := add(file, string(text)); err != nil {
 			return nil, err
 		}
 	}

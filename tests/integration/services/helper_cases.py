@@ -37,7 +37,7 @@ import uuid
 
 WORK = pathlib.Path(os.environ["WORK"])
 DEADLINE = int(os.environ["DEADLINE"])
-FIRST_SECRET, _, SECRET = (WORK / "secrets").read_text("utf-16").replace('"', "").split()[-3:]
+FIRST_SECRET, _, SECRET = (WORK / "secrets").read_text("utf-8").replace('"', "").split()[-3:]
 TARGETS = os.environ.get("TARGETS", "").split()
 DAY = 24 * 3600
 TEXT = "Zoë's 100% \\ ? 🛏"

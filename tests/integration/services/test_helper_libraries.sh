@@ -125,9 +125,10 @@ cluster_make c --datacenters 1 --database "ledger=$LEDGER" --database "shop=$SHO
     --service "seats=http://127.0.0.1:$seats_port/assent" --service "rooms=http://127.0.0.1:$rooms_port/shop/assent"
 # On a loaded machine, the first call to a service can take seconds.
 sed -i -E 's/(call|in-doubt)-timeout: .*/\1-timeout: 60s/' "$cluster/cluster.yaml"
-# The file is in UTF-16. It has a comment, quotes, CRLF, a lone CR, and the secret of the Standard Webhooks test vector.
-printf '# old\r\n"%s"\r\n\r\n%s\rwhsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw\r\n' "$(cat "$cluster/rooms/service.secret")" \
-    "whsec_$(openssl rand -base64 32)" | iconv -t UTF-16 >"$WORK/secrets"
+# The file has a byte order mark, a comment, quotes, CRLF, a lone CR, and the secret of the Standard Webhooks test vector.
+printf '\xef\xbb\xbf# old\r\n"%s"\r\n\r\n%s\rwhsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw\r\n' "$(cat "$cluster/rooms/service.secret")" \
+    "whsec_$(openssl rand -base64 32)" >"$WORK/secrets"
+iconv -f UTF-8 -t UTF-16 "$WORK/secrets" >"$WORK/wide-secrets"
 for language in $builds; do
     wait "${started[$language]}"
     report $? "the programs and the guide's code in $language build" "$(tail -n 30 "$WORK/$language.log")" || finish

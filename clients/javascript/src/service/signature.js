@@ -1,6 +1,6 @@
 // Verifies the signature of a call, as the Standard Webhooks specification describes.
 // @ts-ignore The package is checked without Node's type declarations.
-import { Buffer } from "node:buffer";
+import { Buffer, isUtf8 } from "node:buffer";
 // @ts-ignore
 import { createHmac, timingSafeEqual } from "node:crypto";
 // @ts-ignore
@@ -12,12 +12,13 @@ const HEADERS = ["webhook-id", "webhook-timestamp", "webhook-signature"];
 const TOLERANCE_SECONDS = 300;
 
 /**
- * Returns the secrets in a file, which has one on each line. Throws if it cannot be read.
+ * Returns the secrets in a file, which has one on each line. Throws if it cannot be read, or is not in UTF-8.
  * @param {string | URL} path @returns {string[]}
  */
 export function readSecrets(path) {
-  // Secrets are ASCII, so dropping zero bytes and the byte order mark decodes UTF-16 and UTF-32.
-  return splitSecrets(readFileSync(path, "utf8").replaceAll("\0", "").replace(/^\uFFFD{2}/, ""));
+  const bytes = readFileSync(path);
+  if (!isUtf8(bytes)) throw new TypeError(`${path} is not in UTF-8; convert it with 'iconv -f ENCODING -t UTF-8'`);
+  return splitSecrets(bytes.toString());
 }
 
 /**

@@ -1,5 +1,5 @@
 /**
- * Returns the secrets in a file, which has one on each line. Throws if it cannot be read.
+ * Returns the secrets in a file, which has one on each line. Throws if it cannot be read, or is not in UTF-8.
  * @param {string | URL} path @returns {string[]}
  */
 export function readSecrets(path: string | URL): string[];

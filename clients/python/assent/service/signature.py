@@ -11,10 +11,14 @@ TOLERANCE_SECONDS = 300
 
 
 def read_secrets(path: str | os.PathLike[str]) -> list[str]:
-    """Returns the secrets in a file, which has one on each line. Raises OSError if it cannot be read."""
-    # Secrets are ASCII, so dropping zero bytes and the byte order mark decodes UTF-16 and UTF-32.
-    data = Path(path).read_bytes().replace(b"\0", b"").lstrip(b"\xff\xfe")
-    return split_secrets(data.decode(errors="replace"))
+    """Returns the secrets in a file, which has one on each line.
+
+    Raises OSError if the file cannot be read, and ValueError if it is not in UTF-8.
+    """
+    try:
+        return split_secrets(Path(path).read_text("utf-8"))
+    except UnicodeDecodeError:  # That error would quote the secrets.
+        raise ValueError(f"{path} is not in UTF-8; convert it with 'iconv -f ENCODING -t UTF-8'") from None
 
 
 def split_secrets(text: str) -> list[str]:

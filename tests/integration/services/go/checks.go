@@ -44,6 +44,8 @@ func checkConfiguration() {
 			"assent: line 1 of Config.Secrets[1] must be whsec_ and the base64 of 24 to 64 bytes",
 			with(same, secret(32), bad))
 	}
+	check("a file in another encoding gets the conversion", "true",
+		mentions(with(func(c *service.Config) { c.SecretFile = os.Getenv("WORK") + "/wide-secrets" }), "iconv"))
 	check("an incomplete configuration is refused", "true true true true true true",
 		mentions(with(same, " "), "there is no secret"),
 		errors.Is(with(func(c *service.Config) { c.SecretFile = os.Getenv("WORK") + "/absent" }), os.ErrNotExist),

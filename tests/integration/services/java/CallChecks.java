@@ -9,6 +9,7 @@ import assent.service.Secrets;
 import assent.service.ServiceHandler;
 import jakarta.transaction.RollbackException;
 import java.math.BigDecimal;
+import java.nio.file.Path;
 import java.sql.Connection;
 import java.time.Duration;
 import java.util.Base64;
@@ -37,6 +38,9 @@ final class CallChecks {
                         "line 2 of the given secrets must be whsec_ and the base64 of 24 to 64 bytes");
             }
         });
+        Checks.check("a file in another encoding gets the conversion", () -> Checks.fails(
+                IllegalArgumentException.class, "iconv",
+                () -> Secrets.read(Path.of(System.getenv("WORK"), "wide-secrets"))));
         Checks.check("a handler needs a secret and a retention", () -> {
             Checks.fails(IllegalArgumentException.class, "there is no secret", () -> Secrets.of(" "));
             Checks.fails(IllegalArgumentException.class, "retention",

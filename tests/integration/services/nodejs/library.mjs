@@ -46,6 +46,7 @@ test("the example of the Standard Webhooks libraries is authentic for five minut
 
 test("wrong arguments are rejected", () => {
   assert.throws(() => new Service(new pg.Client(), options), /needs a pool/);
+  assert.throws(() => readSecrets(`${WORK}/wide-secrets`), /iconv/);
   assert.throws(() => new Service(shop, { ...options, secrets: undefined }), /at least one/);
   assert.throws(() => new Service(shop, { ...options, secrets: "whsec_c2hvcnQ=" }), /24 to 64 bytes/);
   assert.throws(() => new Service(shop, { ...options, abort: undefined }), /abort must be a function/);

@@ -10,7 +10,7 @@ from decimal import Decimal
 import pymysql
 
 import assent
-from assent.service import Response, Service, WsgiApp
+from assent.service import Response, Service, WsgiApp, read_secrets
 from assent.service.signature import is_authentic, key_of
 from helper_cases import SECRET, WORK, Reservation, signed
 
@@ -44,6 +44,9 @@ class Helper(unittest.TestCase):
                                  ({"retention": 0}, "positive"), ({"commit": coroutine}, "blocking")):
             with self.assertRaisesRegex((TypeError, ValueError), message):
                 new_service(**options)
+
+    def test_a_file_in_another_encoding_gets_the_conversion(self) -> None:
+        self.assertRaisesRegex(ValueError, "iconv", read_secrets, WORK / "wide-secrets")
 
     def test_a_function_that_returns_an_awaitable_fails(self):
         body = Reservation("").body("prepare")

@@ -3,6 +3,7 @@ package assent.service;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.IOException;
+import java.nio.charset.CharacterCodingException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
@@ -39,12 +40,15 @@ public final class Secrets {
     /**
      * Reads a file with one secret on each line, such as the participant's {@code service.secret}.
      *
-     * @throws IllegalArgumentException if the file has no secret or a malformed one
+     * @throws IllegalArgumentException if the file is not in UTF-8, or has no secret or a malformed one
      */
     public static Secrets read(Path file) throws IOException {
-        // Secrets are ASCII, so dropping zero bytes and the byte order mark decodes UTF-16 and UTF-32.
-        String text = new String(Files.readAllBytes(file), UTF_8).replace("\0", "").replaceFirst("^\uFFFD{2}", "");
-        return new Secrets(file.toString(), text);
+        try {
+            return new Secrets(file.toString(), Files.readString(file, UTF_8));
+        } catch (CharacterCodingException e) {
+            throw new IllegalArgumentException(
+                    file + " is not in UTF-8; convert it with 'iconv -f ENCODING -t UTF-8'", e);
+        }
     }
 
     /**
