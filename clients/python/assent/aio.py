@@ -1,7 +1,5 @@
 """The client for asyncio. It runs the blocking client's calls in threads, so the event loop never waits."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import ssl
@@ -179,9 +177,6 @@ class AsyncClient:
 
     async def cancel(self, id: str) -> Commit | None:
         return await self._call(partial(self._blocking.cancel, id))
-
-    async def branch_name(self, database: str) -> str:
-        return await self._call(partial(self._blocking.branch_name, database))
 
     async def new_branch(self, database: str, *, within: float | None = None) -> Branch:
         return await self._call(partial(self._blocking.new_branch, database, within=within))

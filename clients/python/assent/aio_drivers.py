@@ -1,7 +1,5 @@
 """A PostgreSQL branch on an asyncio connection of psycopg 3 or asyncpg."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 from contextlib import suppress
@@ -84,7 +82,7 @@ class AsyncpgBranch(PostgresqlBranch):
 
     def watch(self) -> None:
         """The driver shows only the text of a statement that has run. That saves asking a distant server."""
-        if self.name is None and self.distance.is_far and hasattr(self.connection, "add_query_logger"):
+        if self.name is None and self.distance.is_far:
             driver = self.transaction._connection
             driver.add_query_logger(self.note_query)
             self.guard.changes.append(partial(driver.remove_query_logger, self.note_query))

@@ -1,7 +1,5 @@
 """The steps of snapshot.py for asyncio."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from contextlib import AsyncExitStack, asynccontextmanager

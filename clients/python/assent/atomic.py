@@ -1,7 +1,5 @@
 """Atomic blocks for blocking code, as context managers and as decorators."""
 
-from __future__ import annotations
-
 import inspect
 from contextlib import contextmanager
 from functools import wraps

@@ -1,7 +1,5 @@
 """Runs the steps of a block at the same time: in threads for blocking drivers, and in tasks with asyncio."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from concurrent import futures

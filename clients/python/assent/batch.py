@@ -1,7 +1,5 @@
 """Sends several statements to MySQL in one request. The server skips those after the first error."""
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Iterator, Sequence
 from contextlib import closing, suppress

@@ -1,7 +1,5 @@
 """The steps of a transaction whose SQL runs on the application's own connections, blocking or with asyncio."""
 
-from __future__ import annotations
-
 import inspect
 import time
 from contextlib import contextmanager, suppress
@@ -14,7 +12,7 @@ from .background import Background
 from .blocking import Step
 from .drivers import UNNAMED, Connection, OpenBranch, driver_connection, is_psycopg, is_xa, report_mixed
 from .errors import Aborted, Error, Mixed, Refused, Unknown
-from .names import Spare, outdated_gateway
+from .names import Spare
 from .nesting import current_scope, entered, warn_if_inside
 from .psycopg_branches import psycopg_branch_on
 from .requests import PARTICIPANT_WAIT_SECONDS, Requests
@@ -152,12 +150,7 @@ class Block(Operations):
 
     def _look_up(self, id: str, within: float) -> str:
         """Refuses an id that has an outcome. In retry(), it returns the first id of the sequence that has none."""
-        try:
-            answer = self._transport.call_id("GET", id, within=within, query="?attempts=true" * bool(self._attempt))
-        except Refused as error:
-            if error.reason == "INVALID" and "repeatable" not in error.args[0]:
-                raise outdated_gateway() from error
-            raise
+        answer = self._transport.call_id("GET", id, within=within, query="?attempts=true" * bool(self._attempt))
         if answer["status"] == "committed":
             raise already_committed(answer["id"])
         return str(answer["id"])
@@ -470,10 +463,9 @@ class Block(Operations):
 
     def _send(self, writers: list[OpenBranch]) -> None:
         names, label = self._client._names, self._headers.get("Prefer", "")
-        prefer = ", ".join(filter(None, [label or self._transport.headers.get("Prefer"), "assent-next"]))
         first, within = time.monotonic(), self._within
         try:
-            headers = {**self._headers, "Prefer": prefer}
+            headers = self._commit_headers(self._id == self._unsent_id, "assent-next")
             answer = self._transport.call_id("PUT", self.id, self._request, headers, self._delivery, within)
         except (Aborted, Refused) as error:
             self._transport.entrance.hear(error, self._ops[:len(self._ops) - len(writers)], label)
@@ -486,7 +478,7 @@ class Block(Operations):
             answer, first = self._settle(unknown, first), time.monotonic()
         self.committed = self._commit_of(answer)
         for open, offer in zip(reversed(writers), reversed(answer.get("next", [])), strict=False):
-            if offer and "template" in offer and open.name:
+            if offer and open.name:
                 names.keep(names.receive(open.database, open.name.within, offer))
         try:
             if self.committed.databases == "unconfirmed" and self._transport.confirm(self._id, within, first):

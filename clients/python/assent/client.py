@@ -1,7 +1,5 @@
 """The client: reads, watches, and where transactions begin."""
 
-from __future__ import annotations
-
 import inspect
 import os
 import ssl
@@ -146,12 +144,8 @@ class Client:
         except Aborted:
             return None
 
-    def branch_name(self, database: str) -> str:
-        """A new name under which to prepare a transaction in this database, and then for Transaction.branch()."""
-        return str(self._transport.call("POST", "/v1/branches/" + quote(database, safe=""))["branch"])
-
     def new_branch(self, database: str, *, within: float | None = None) -> Branch:
-        """Returns such a name together with the statements that begin and prepare the branch.
+        """Returns a name for Transaction.branch(), with the statements that begin and prepare the branch.
 
         The branch is rolled back unless a commit includes it `within` so many seconds after it is prepared.
         """

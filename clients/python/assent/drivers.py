@@ -1,7 +1,5 @@
 """A branch on the application's connection: the steps that all servers and drivers have in common."""
 
-from __future__ import annotations
-
 import os
 import socket
 import time

@@ -1,7 +1,5 @@
 """Keeps a block from ending its transaction, as far as a driver lets the package see the block's calls."""
 
-from __future__ import annotations
-
 import re
 from functools import lru_cache, partial
 from inspect import iscoroutine

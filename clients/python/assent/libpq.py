@@ -1,7 +1,5 @@
 """Sends libpq's cancel request without the interpreter's lock, which some drivers keep until the server answers."""
 
-from __future__ import annotations
-
 import ctypes
 import sys
 from functools import lru_cache
@@ -41,7 +39,7 @@ def canceller_of(driver: Any, kind: str | None) -> Canceller | None:
     """Call it in the connection's thread. Returns None if the driver's own method is harmless, or the only way."""
     if kind == "psycopg2":
         library, owner = library_of("psycopg2._psycopg"), driver
-    elif kind == "psycopg" and not (hasattr(driver, "cancel_safe") and sys.modules["psycopg.pq"].version() >= 170000):
+    elif kind == "psycopg" and sys.modules["psycopg.pq"].version() < 170000:
         library, owner = library_of(type(driver.pgconn).__module__), driver.pgconn
     else:
         return None

@@ -1,7 +1,5 @@
 """The random numbers that prove which session belongs to a connection (docs/internals/deadlocks.md)."""
 
-from __future__ import annotations
-
 import os
 import secrets
 from collections import OrderedDict

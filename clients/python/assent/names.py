@@ -1,7 +1,5 @@
 """The names of branches. docs/internals/databases.md explains the spare and the derived ones."""
 
-from __future__ import annotations
-
 import os
 import time
 from collections import defaultdict, deque
@@ -19,11 +17,6 @@ PAUSE_FACTOR = 100  # A gateway that does not answer takes at most one part in s
 
 def monotonic_ms() -> int:
     return int(time.monotonic() * 1000)
-
-
-def outdated_gateway() -> Refused:
-    return Refused({"reason": "OUTDATED_GATEWAY",
-                    "message": "the gateway is older than this package; upgrade all gateways before the packages"})
 
 
 class Name(NamedTuple):
@@ -88,9 +81,7 @@ class Names:
                                    within=within if for_block else None)
 
     def request(self, database: str, within: float, briefly: bool = False) -> Spare:
-        if "template" not in (answer := self.ask(database, within, briefly)):
-            raise outdated_gateway()
-        return self.receive(database, within, answer)
+        return self.receive(database, within, self.ask(database, within, briefly))
 
     def receive(self, database: str, within: float | None, answer: Json) -> Spare:
         template = self.last[database, within] = Template(answer["template"], monotonic_ms())

@@ -1,7 +1,5 @@
 """Which block encloses the running code, and whether another block joins it."""
 
-from __future__ import annotations
-
 import sys
 import traceback
 import warnings

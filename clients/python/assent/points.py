@@ -1,7 +1,5 @@
 """The snapshots that are open in the current thread or task, so that a framework can refuse reads that miss them."""
 
-from __future__ import annotations
-
 import re
 from contextlib import contextmanager
 from contextvars import ContextVar

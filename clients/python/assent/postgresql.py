@@ -1,7 +1,5 @@
 """A branch in PostgreSQL, with any driver."""
 
-from __future__ import annotations
-
 from abc import abstractmethod
 from contextlib import contextmanager
 from typing import Iterator

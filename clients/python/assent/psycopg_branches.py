@@ -1,7 +1,5 @@
 """PostgreSQL branches on the blocking connections of psycopg 2 and 3."""
 
-from __future__ import annotations
-
 from contextlib import closing, contextmanager, nullcontext, suppress
 from typing import Any, Callable, Iterator, TypeVar
 

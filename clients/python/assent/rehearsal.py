@@ -1,7 +1,5 @@
 """A block of a test that commits nothing through Assent. Only its id is kept, until the test ends."""
 
-from __future__ import annotations
-
 from typing import Self, Sequence
 
 from .atomic import Atomic

@@ -1,7 +1,5 @@
 """The begins or the prepares that a block sends to distant databases at the same time."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 from .background import Background, Task

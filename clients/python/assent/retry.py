@@ -1,7 +1,5 @@
 """Runs a block again after a temporary failure."""
 
-from __future__ import annotations
-
 import sys
 import time
 from contextlib import contextmanager

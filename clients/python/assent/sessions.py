@@ -1,7 +1,5 @@
 """The server's session behind a connection of a block, which another thread can report and interrupt."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import os

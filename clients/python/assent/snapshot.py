@@ -1,7 +1,5 @@
 """Reads several databases and the keys at one instant."""
 
-from __future__ import annotations
-
 from contextlib import ExitStack, closing, contextmanager, suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any, Callable, Iterable, Iterator, Mapping

@@ -13,7 +13,6 @@ SqlValue = Scalar | list[Any] | tuple[Any, ...] | dict[str, Any]
 """A parameter or a column's value. A dict is JSON, and a list or a tuple is a PostgreSQL array."""
 
 ARRAY_TOKEN = re.compile(r'"((?:[^"\\]|\\.)*)"|([{}]|[^{},]+)', re.DOTALL)
-FRACTION = re.compile(r"\.(\d+)")
 
 
 def json_text(value: object) -> str:
@@ -40,8 +39,7 @@ def sql_parameter(value: SqlValue) -> object:
         return str(value)
     if isinstance(value, (list, tuple)):
         return [sql_parameter(element) for element in value]
-    # Released programs could pass the gateway's own forms.
-    if isinstance(value, dict) and value.keys() not in ({"number"}, {"hex"}):
+    if isinstance(value, dict):
         return json_text(value)
     return value
 
@@ -50,18 +48,12 @@ def number_of(text: str) -> int | Decimal:
     return int(text) if text.lstrip("-").isdigit() else Decimal(text)
 
 
-def iso(text: str) -> str:
-    """Before 3.11, Python reads only six decimals and an offset with minutes."""
-    text = FRACTION.sub(lambda found: "." + found[1].ljust(6, "0"), text)
-    return text + ":00" if re.search(r":.*[+-]\d\d$", text) else text
-
-
 READERS: dict[str, Callable[[str], Any]] = {
     "boolean": lambda text: text == "t",
     "date": date.fromisoformat,
-    "time": lambda text: time.fromisoformat(iso(text)),
-    "timestamp": lambda text: datetime.fromisoformat(iso(text)),
-    "timestamptz": lambda text: datetime.fromisoformat(iso(text)),
+    "time": time.fromisoformat,
+    "timestamp": datetime.fromisoformat,
+    "timestamptz": datetime.fromisoformat,
     "uuid": UUID,
     "json": lambda text: json.loads(text, parse_float=Decimal),
     "number": number_of,

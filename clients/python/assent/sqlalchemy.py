@@ -3,8 +3,6 @@
     assent.sqlalchemy.enlist(db, ledger=ledger_engine, shop=shop_engine)
 """
 
-from __future__ import annotations
-
 import asyncio
 import sys
 import threading

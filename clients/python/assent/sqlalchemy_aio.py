@@ -1,7 +1,5 @@
 """Branches for SQLAlchemy's asyncio engines, which call blocking code in a greenlet that can wait for coroutines."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Awaitable, Callable, Collection, TypeVar, cast
 

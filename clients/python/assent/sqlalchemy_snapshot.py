@@ -1,7 +1,5 @@
 """Snapshots that SQLAlchemy's sessions read."""
 
-from __future__ import annotations
-
 from contextlib import AbstractContextManager, ExitStack, closing, contextmanager
 from typing import Any, Callable, Iterator, Mapping
 from weakref import WeakKeyDictionary, WeakValueDictionary

@@ -1,7 +1,5 @@
 """Implements assent.sqlalchemy.rolled_back()."""
 
-from __future__ import annotations
-
 from contextlib import ExitStack
 from functools import partial
 from typing import Any, Callable

@@ -9,7 +9,7 @@ _CONTROLS = re.compile(r"[\x00-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u206
 
 
 def label_preference(label: str) -> str:
-    """Returns the label as an element of the Prefer header, which older gateways ignore."""
+    """Returns the label as an element of the Prefer header."""
     if _CONTROLS.search(label) or len(label.encode()) > LABEL_BYTES_MAX:
         raise ValueError(f"a label must have at most {LABEL_BYTES_MAX} bytes of UTF-8 without control characters")
     return "assent-label=" + quote(label, safe="")

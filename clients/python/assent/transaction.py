@@ -1,7 +1,5 @@
 """Building and committing a transaction."""
 
-from __future__ import annotations
-
 import json
 import os
 import time
@@ -117,7 +115,7 @@ class Operations:
         return self._op("guard", name=name)
 
     def branch(self: Self, name: str) -> Self:
-        """What was prepared under this name, from Client.branch_name(), commits or is rolled back with the rest."""
+        """What was prepared under this name, from Client.new_branch(), commits or is rolled back with the rest."""
         return self._op("branch", name=name)
 
     def _look(self, written: bool, **keys: Data | None) -> list[Json]:
@@ -147,13 +145,18 @@ class Operations:
         self._headers.update(trace_headers())  # Another thread, which has no span, may send the body.
         return f'{{"ops": [{", ".join(map(_op_text, self._ops + self._seen))}]}}'.encode()
 
+    def _commit_headers(self, is_id_generated: bool, *preferences: str) -> dict[str, str]:
+        usual = self._headers.get("Prefer") or self._transport.headers.get("Prefer")
+        prefer = ", ".join(filter(None, [usual, *preferences, "assent-generated-id" if is_id_generated else None]))
+        return {**self._headers, "Prefer": prefer} if prefer else self._headers
+
     def _commit(self, body: bytes) -> Commit:
         is_new, self._unsent_id = self.id == self._unsent_id, ""
         label = self._headers.get("Prefer", "")
         if is_new:
             self._transport.entrance.check(self.id, self._ops, label)
         try:
-            return self._commit_of(self._transport.call_id("PUT", self.id, body, self._headers))
+            return self._commit_of(self._transport.call_id("PUT", self.id, body, self._commit_headers(is_new)))
         except (Aborted, Refused) as error:
             if is_new:
                 self._transport.entrance.hear(error, self._ops, label)

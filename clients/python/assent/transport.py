@@ -9,16 +9,17 @@ import time
 from collections import defaultdict
 from contextlib import closing, suppress
 from email.utils import mktime_tz, parsedate_tz
-from http.client import HTTPConnection, HTTPException, HTTPResponse
+from http.client import HTTPConnection, HTTPException, HTTPResponse, HTTPSConnection
 from typing import Any, Callable, ClassVar, Generator, Iterator, Sequence
 from urllib.parse import quote, urlencode, urlsplit
 
-from .connections import PlainConnection, TlsConnection, UnixConnection, has_ended
+from .connections import UnixConnection, has_ended
 from .entrance import Entrance
 from .errors import Aborted, Mixed, Refused, Unknown
 from .gateways import Gateways, Health
 from .values import Json, as_bytes
 
+PROTOCOL = {"Assent-Protocol": "7", "User-Agent": "assent-python"}
 SILENCE_SECONDS = 25.0  # a gateway answers, or tells a watch its position, within ten
 BRIEF_SECONDS = 0.1  # An exchange waits one second longer than it asks the gateway to.
 PROBE_SECONDS = 2.0
@@ -92,10 +93,14 @@ class Holds:
         return time.monotonic() < self._until.get(str(url), 0)
 
 
-def answer_of(status: int, body: bytes, about_id: bool = False) -> Json:
+def answer_of(response: HTTPResponse, body: bytes, about_id: bool = False) -> Json:
     """Parses a response. One that is not a gateway's, such as a proxy's page, is a failure with the reason HTTP."""
+    status = response.status
     with suppress(ValueError):
         match answer := json.loads(body):
+            case {"reason": "INVALID"} if status == 400 and "Assent-Protocol" not in response.headers:
+                return {**answer, "reason": "OUTDATED_GATEWAY",
+                        "message": "the gateway is older than this package; upgrade all gateways before the packages"}
             case {"status": "aborted" | "refused" | "unknown" | "mixed", "reason": str()} if status != 200:
                 return {"message": f"status {status}", **answer}
             case {"status": "committed", "txid": str()} if status == 200:
@@ -137,7 +142,8 @@ class Transport:
         self.gateways = Gateways(self.urls)
         self.timeout, self.tls = timeout, tls
         self.entrance = Entrance()
-        self.headers = given(Authorization=token and f"Bearer {token.strip()}") | {"Content-Type": "application/json"}
+        self.headers = given(Authorization=token and f"Bearer {token.strip()}")
+        self.headers |= {"Content-Type": "application/json", **PROTOCOL}
         # By process, too: a forked child must not read its parent's answers.
         self.idle: defaultdict[tuple[int, str], list[HTTPConnection]] = defaultdict(list)
         for url in urls:
@@ -152,8 +158,8 @@ class Transport:
         if parts.scheme not in ("http", "https"):
             raise ValueError(f"{url!r} must be http://HOST:PORT[/PATH], https://HOST:PORT[/PATH] or unix:PATH")
         if parts.scheme == "https":
-            return TlsConnection(parts.netloc, context=self.tls)
-        return PlainConnection(parts.netloc)
+            return HTTPSConnection(parts.netloc, context=self.tls)
+        return HTTPConnection(parts.netloc)
 
     def close(self) -> None:
         for connections in list(self.idle.values()):
@@ -242,7 +248,7 @@ class Transport:
                     break
                 raise Refused(failure) from error
             status = response.status
-            failure = answer_of(status, text, id is not None)
+            failure = answer_of(response, text, id is not None)
             reason = failure.get("reason")
             self.gateways.note(url, Health.WORKING)
             if reason is None or (reason == "NOT_FOUND" and not decides):
@@ -307,7 +313,7 @@ class Transport:
             raise
         if is_passing(response.status):
             self.gateways.note(url, Health.FAILING)
-        return answer_of(response.status, text)
+        return answer_of(response, text)
 
     def confirm(self, id: str, within: float, first: float) -> bool:
         """Waits for the databases to confirm a commit that was requested at the time `first`. It raises only Mixed."""
@@ -336,7 +342,7 @@ class Transport:
             with connection.getresponse() as response:
                 if response.status != 200:
                     holds.note(url, response)
-                    failure = answer_of(response.status, response.read())
+                    failure = answer_of(response, response.read())
                     raise Unknown(failure) if is_passing(response.status) else Refused(failure)
                 for line in response:
                     if line.startswith(b"data: ") and line.endswith(b"\n"):

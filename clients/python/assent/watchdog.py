@@ -1,7 +1,5 @@
 """Reports the blocks that run for long, and interrupts those that are in a deadlock or over their time limit."""
 
-from __future__ import annotations
-
 import json
 import math
 import os

@@ -1,7 +1,5 @@
 """A branch in MariaDB or MySQL."""
 
-from __future__ import annotations
-
 from contextlib import closing, suppress
 from functools import partial
 from typing import Any, Callable

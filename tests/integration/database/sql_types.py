@@ -40,6 +40,10 @@ class Types(unittest.TestCase):
             row("ledger", statement % "", True, True)
         self.assertEqual(row("ledger", statement % "::int", True, True), (1,))
 
+    def test_a_dict_is_json_whatever_its_keys_are(self) -> None:
+        values = {"number": "1"}, {"hex": "00"}
+        self.assertEqual(row("ledger", "SELECT $1::jsonb, $2::jsonb", *values, typed=True), values)
+
     def test_a_date_that_python_lacks_stays_text(self):
         self.assertEqual(row("ledger", "SELECT DATE 'infinity'", typed=True), ("infinity",))
 

@@ -3,13 +3,13 @@
 
 # Each line has a language, a driver, its oldest supported release, and some later ones.
 DRIVER_VERSIONS='
-python psycopg[binary] 3.1.18 3.1.20 3.2.3 3.2.10
-python psycopg2-binary 2.9.5 2.9.7 2.9.10
-python asyncpg 0.27.0 0.28.0 0.29.0 0.30.0
+python psycopg[binary] 3.3.6 3.3.11
+python psycopg2-binary 2.9.13
+python asyncpg 0.32.0
 python PyMySQL 1.0.2 1.1.0 1.1.1
 python mysqlclient 2.1.1 2.2.0 2.2.4 2.2.7
 python aiomysql 0.2.0 0.3.2
-python asyncmy 0.2.10 0.2.12 0.2.18
+python asyncmy 0.2.17 0.2.18
 nodejs pg 8.7.1 8.11.3 8.13.1 8.16.3
 nodejs mysql2 3.0.1 3.6.5 3.11.4 3.11.5 3.15.3 3.19.1 3.20.0
 go github.com/lib/pq v1.10.9 v1.11.0 v1.11.2 v1.12.0
@@ -25,19 +25,17 @@ with_other_drivers() {
     [ "${STRIDE-}" = 1 ] || return 0
     for which in oldest sampled; do
         mapfile -t drivers < <(awk -v language="$1" -v separator="$2" -v which=$which -v sample="$SAMPLE" '
-            $1 == language { print $2 separator $(which == "oldest" ? 3 : 4 + (sample + NR) % (NF - 3)) }' <<<"$DRIVER_VERSIONS")
+            $1 == language { print $2 separator $(which == "oldest" || NF == 3 ? 3 : 4 + (sample + NR) % (NF - 3)) }' <<<"$DRIVER_VERSIONS")
         echo "# testing interrupts with ${drivers[*]}"
         mkdir "$WORK/$which-drivers"
         SCENARIO=interrupts STRIDE=4 "$3" "$WORK/$which-drivers" "${drivers[@]}"
     done
 }
 
-# Old drivers have no builds for a current Python, so Debian's runs them.
 python_drivers() {
-    ok 'pip installs these drivers' /usr/bin/python3 -m pip install --quiet --target "$@" 'Django<6' 'SQLAlchemy[asyncio]' DBUtils ||
-        return
+    ok 'pip installs these drivers' "${pip[@]}" --target "$@" 'Django<6' 'SQLAlchemy[asyncio]' DBUtils || return
     conforms python env PYTHONPATH="$1:$ROOT/clients/python:$FRAMEWORKS/python" \
-        /usr/bin/python3 -B "$FRAMEWORKS/conformance/adapter.py"
+        "$PYTHON" -B "$FRAMEWORKS/conformance/adapter.py"
 }
 
 # The application finds the other libraries in the parent directory.

@@ -47,7 +47,7 @@ class Sql(Case):
 
     def test_a_branch_commits_once_or_is_rolled_back_with_the_keys(self) -> None:
         db, key = assent.Client(self.one.url, timeout=DEADLINE), fresh()
-        ops = [prepare(name := db.branch_name("ledger")), add(key, 5, returns=True)]
+        ops = [prepare(name := db.new_branch("ledger").name), add(key, 5, returns=True)]
         first = db.txn().branch(name).add(key, 5, returns=True).commit()
         self.assertEqual((first.databases, first.results[0], first.results[1].text), ("committed", None, "5"))
         self.assertEqual(self.two.txn(ops, first.id).body["txid"], first.txid)
@@ -111,7 +111,7 @@ class Sql(Case):
         self.assertEqual(self.two.txn(transfer(5000), first.body["id"]).body, first.body)
         self.fails(self.one.txn(transfer(1, "nobody")), 409, "aborted CHECK_FAILED")
 
-    def test_the_longest_error_message_is_the_same_in_a_repeat_and_fits_a_released_gateway(self) -> None:
+    def test_the_longest_error_message_is_the_same_in_a_repeat_and_fits_its_receipt(self) -> None:
         ops, id = [sql("ledger", f"SELECT '{'x' * 2000}'::integer")], fresh()
         first = self.one.txn(ops, id).body
         self.assertGreater(len(first["message"]), 450)

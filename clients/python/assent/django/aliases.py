@@ -1,7 +1,5 @@
 """The transaction of one enlisted alias. It is the database's own until a group needs it as a branch."""
 
-from __future__ import annotations
-
 import re
 from abc import ABC, abstractmethod
 from contextlib import closing, suppress

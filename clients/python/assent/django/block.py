@@ -1,7 +1,5 @@
 """The block that names its client and its aliases itself."""
 
-from __future__ import annotations
-
 import os
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 from functools import partial

@@ -1,7 +1,5 @@
 """Checks the parts of Django that are not public, before the application has written anything."""
 
-from __future__ import annotations
-
 from contextlib import closing, suppress
 from functools import cache, partial
 from importlib import import_module

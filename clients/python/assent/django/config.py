@@ -1,7 +1,5 @@
 """The setting ASSENT."""
 
-from __future__ import annotations
-
 import os
 from functools import cache
 from typing import NamedTuple

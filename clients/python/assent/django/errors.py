@@ -1,7 +1,5 @@
 """Gives errors at the commit the types that Django applications catch."""
 
-from __future__ import annotations
-
 from contextlib import contextmanager
 from operator import attrgetter
 from typing import Any, Iterable, Iterator

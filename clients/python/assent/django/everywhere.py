@@ -1,7 +1,5 @@
 """A block that the other enlisted aliases join when it first uses them."""
 
-from __future__ import annotations
-
 from contextlib import ExitStack, contextmanager
 from typing import Any, Iterator
 

@@ -4,8 +4,6 @@ A block that ends without an error stays open for Django and its libraries until
 one already covers the alias. Every block therefore rolls back all blocks that were inside it, whatever their aliases.
 """
 
-from __future__ import annotations
-
 import os
 import time
 from functools import partial

@@ -4,8 +4,6 @@ Such a block neither begins a group nor brings its alias into one. Otherwise del
 save() does not join, and MariaDB and MySQL would refuse migrations.
 """
 
-from __future__ import annotations
-
 import sys
 from importlib import import_module
 from types import ModuleType

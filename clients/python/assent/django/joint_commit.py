@@ -1,7 +1,5 @@
 """Commits the outermost blocks of several aliases with one decision."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Sequence
 

@@ -1,7 +1,5 @@
 """Guards the PostgreSQL transactions that Django begins on one connection, without a round trip."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from functools import partial
 from importlib import import_module

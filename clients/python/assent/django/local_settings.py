@@ -4,8 +4,6 @@ Without Assent, each inner block of an alias is a transaction of its own. With i
 return only before the alias is used again, so that deferred triggers still see the settings of the last block.
 """
 
-from __future__ import annotations
-
 import re
 from contextlib import closing
 from typing import Any, Callable, Iterator, Mapping, Sequence

@@ -4,8 +4,6 @@ A group may leave a block later than the application does. Libraries that patch 
 end before that, so the package gives each block a subclass, whose __exit__() decides when to call the patched one.
 """
 
-from __future__ import annotations
-
 import threading
 from functools import cache, wraps
 from typing import Any

@@ -4,8 +4,6 @@ Django's own code runs, and with it every library that hooks a block or a backen
 driver, is diverted.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from contextlib import suppress
 from typing import Any, Callable, Sequence

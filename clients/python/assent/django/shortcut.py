@@ -4,8 +4,6 @@ Django's own code for these steps takes a tenth of a short transaction's time. T
 that code is Django's own, and only after a trial has shown that both leave a wrapper in the same state.
 """
 
-from __future__ import annotations
-
 from functools import cache, lru_cache
 from types import FunctionType, SimpleNamespace
 from typing import Any

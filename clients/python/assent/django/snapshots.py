@@ -1,7 +1,5 @@
 """Snapshots that Django's ORM reads."""
 
-from __future__ import annotations
-
 from contextlib import ExitStack, closing, contextmanager
 from importlib import import_module
 from typing import Any, Callable, Iterable, Iterator, Mapping

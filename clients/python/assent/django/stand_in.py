@@ -1,7 +1,5 @@
 """Diverts the calls with which Django begins and ends a transaction in the driver."""
 
-from __future__ import annotations
-
 from typing import Any, Callable
 
 from .wrappers import Wrapper

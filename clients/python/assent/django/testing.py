@@ -3,8 +3,6 @@
     TEST_RUNNER = "assent.django.testing.Runner"
 """
 
-from __future__ import annotations
-
 import threading
 from contextlib import closing, contextmanager
 from typing import Any, Iterator

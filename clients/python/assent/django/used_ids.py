@@ -1,7 +1,5 @@
 """Gives the ids of a test the lifetime of its rows."""
 
-from __future__ import annotations
-
 from functools import cache, wraps
 from importlib import import_module
 from typing import Any

@@ -6,13 +6,13 @@ import threading
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import aclosing, closing
+from http.client import HTTPConnection
 from unittest import mock
 
 import assent
 import assent.service
 import assent.sqlalchemy
 import psycopg
-from assent.connections import PlainConnection
 from assent.transport import Transport
 from bank import DATABASES, DEADLINE, GATEWAY, LEDGER, async_engine, db, insert
 from harness import Gateway, certificate, fresh
@@ -116,5 +116,5 @@ class Tls(unittest.TestCase):
     def test_a_tls_failure_after_a_lost_answer_is_unknown(self):
         refusal = ssl.SSLCertVerificationError()
         refusal.reason = "CERTIFICATE_VERIFY_FAILED"
-        with mock.patch.object(PlainConnection, "getresponse", side_effect=[ConnectionResetError(), refusal]):
+        with mock.patch.object(HTTPConnection, "getresponse", side_effect=[ConnectionResetError(), refusal]):
             self.assertRaisesRegex(assent.Unknown, "TLS", db.txn().put("dc1/k", "").commit)

@@ -1,8 +1,6 @@
 """Client.retry() with each driver and framework. The conformance suite has its rules."""
 
 import asyncio
-import builtins
-import sys
 import time
 from contextlib import closing, nullcontext, suppress
 from unittest import mock
@@ -161,8 +159,7 @@ class Retry(Case):
                 execute(self.c["shop"], SIGNAL % 1205)
 
         self.commits(2, joined)
-        if sys.version_info >= (3, 11):
-            self.commits(2, lambda _: fail(builtins.ExceptionGroup("tasks", [psycopg.errors.DeadlockDetected()])))
+        self.commits(2, lambda _: fail(ExceptionGroup("tasks", [psycopg.errors.DeadlockDetected()])))
 
     def test_retry_does_not_repeat_other_errors(self):
         def own_error(_):
