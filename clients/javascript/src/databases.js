@@ -1,7 +1,7 @@
 // A client's knowledge of one database, from which it names branches without the gateway and judges the distance.
 import { monotonicMs } from "./clock.js";
 import { builtin } from "./context.js";
-import { Aborted, outdatedGateway } from "./errors.js";
+import { Aborted } from "./errors.js";
 
 /** @typedef {import("./values.js").Branch} Branch */
 /** @typedef {import("./values.js").Template} Template */
@@ -50,7 +50,6 @@ export class Database {
     const answer = await (once
       ? this.transport.callOnce("POST", path, withinMs)
       : this.transport.call("POST", path, undefined, undefined, { possible: false, withinMs }));
-    if (!answer.template) throw outdatedGateway();
     return this.receive(withinMs, answer);
   }
 

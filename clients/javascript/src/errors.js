@@ -66,11 +66,6 @@ export function warnOnce(code, message, cause) {
   warned.add(message);
 }
 
-export function outdatedGateway() {
-  const message = "the gateway is older than this package; upgrade all gateways before the packages";
-  return new Refused({ reason: "OUTDATED_GATEWAY", message });
-}
-
 /** @param {string} message */
 export function invalid(message) {
   return new Refused({ reason: "INVALID", message });

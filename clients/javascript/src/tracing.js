@@ -8,7 +8,7 @@ const API = Symbol.for("opentelemetry.js.api.1");
 const SPAN = Symbol.for("OpenTelemetry Context Key SPAN");
 
 /**
- * Returns the label as an element of the Prefer header, which older gateways ignore.
+ * Returns the label as an element of the Prefer header.
  * @param {string} label
  */
 export function labelPreference(label) {

@@ -151,7 +151,7 @@ export class Transaction {
   }
 
   /**
-   * What was prepared under this name, from Client.branchName(), commits or is rolled back with the rest.
+   * What was prepared under this name, from Client.newBranch(), commits or is rolled back with the rest.
    * @param {string} name
    */
   branch(name) {

@@ -8,6 +8,7 @@ import { SlowStart } from "./slow-start.js";
 import { traceHeaders } from "./tracing.js";
 import { encode, hex } from "./values.js";
 
+const PROTOCOL = { "Assent-Protocol": "7", "User-Agent": "assent-nodejs" };
 const SILENCE_MS = 25_000; // a gateway answers, or tells a watch its position, within ten seconds
 const BODY_LENGTH_MAX = 64 << 20; // beyond it a gateway hangs up before its refusal can be read
 const PROBE_MS = 2000;
@@ -100,6 +101,10 @@ async function answerOf(response, aboutId = false) {
   const ok = response.status === 200;
   const message = `status ${response.status}`;
   if (json instanceof Object) {
+    if (response.status === 400 && json.reason === "INVALID" && !response.headers.has("Assent-Protocol")) {
+      const advice = "the gateway is older than this package; upgrade all gateways before the packages";
+      return { ...json, reason: "OUTDATED_GATEWAY", message: advice };
+    }
     if (!ok && FAILURES.includes(json.status) && json.reason) return { message, ...json };
     if (aboutId ? ok && json.status === "committed" && json.txid : ok || "found" in json) return json;
   }
@@ -167,7 +172,8 @@ export class Transport {
     this.entrance = new Entrance();
     this.start = new SlowStart(timeoutMs / 3);
     /** @type {Record<string, string>} */
-    this.headers = { "Content-Type": "application/json", ...(token && { Authorization: `Bearer ${token.trim()}` }) };
+    this.headers = { "Content-Type": "application/json", ...PROTOCOL };
+    if (token) this.headers.Authorization = `Bearer ${token.trim()}`;
   }
 
   /**
@@ -306,23 +312,23 @@ export class Transport {
   commitNew(id, ops, body, preference) {
     return this.start.run((waitedMs) =>
       this.entrance.pass(id, ops, preference, () =>
-        this.callId("PUT", id, body, { possible: false, waitedMs }, preference),
+        this.callId("PUT", id, body, { possible: false, waitedMs }, preference, "assent-generated-id"),
       ),
     );
   }
 
   /**
    * @param {string} method @param {string} id @param {string} [body]
-   * @param {Delivery} [delivery]
+   * @param {Delivery} [delivery] @param {string[]} preferences Elements of the Prefer header, which may be empty.
    */
-  callId(method, id, body, delivery, preference = "") {
+  callId(method, id, body, delivery, ...preferences) {
     if (typeof id !== "string") throw new TypeError("the id must be a string");
     if (body !== undefined && body.length > BODY_LENGTH_MAX) {
       const message = `the transaction is too large (${body.length} characters); split it`;
       throw new Refused({ reason: "TOO_LARGE", message, id });
     }
     const headers = traceHeaders();
-    if (preference) headers.Prefer = [this.headers.Prefer, preference].filter(Boolean).join(", ");
+    if (preferences.some(Boolean)) headers.Prefer = [this.headers.Prefer, ...preferences].filter(Boolean).join(", ");
     return this.call(method, `/v1/txn/${encodeURIComponent(id)}`, body, id, delivery, headers);
   }
 

@@ -4,7 +4,7 @@ import { monotonicMs } from "./clock.js";
 import { currentInner } from "./context.js";
 import { Database } from "./databases.js";
 import { mysql } from "./dialects.js";
-import { Aborted, Mixed, Refused, Unknown, failures, invalid, outdatedGateway, warn, withoutEffect } from "./errors.js";
+import { Aborted, Mixed, Refused, Unknown, failures, invalid, warn, withoutEffect } from "./errors.js";
 import { Guard } from "./guard.js";
 import { isUndone } from "./inner.js";
 import { Overlap } from "./overlap.js";
@@ -107,14 +107,14 @@ export class Unit {
     const requests = {
       pages: (parameters) => transport.pages(parameters),
       callId: async (method, id, body, _, label) => {
-        const preference = label ? `${label}, assent-next` : "assent-next";
+        const origin = id === this.#generatedId ? "assent-generated-id" : "";
         const first = monotonicMs();
         const { next = [], ...answer } = await transport
-          .callId(method, id, body, this.#delivery, preference)
+          .callId(method, id, body, this.#delivery, label, "assent-next", origin)
           .catch((error) => this.#settle(error, id, body, first));
         for (const { database } of [...this.#listed].reverse()) {
           const offer = next.pop();
-          if (offer?.template) database.spares.push(database.receive(this.withinMs, offer));
+          if (offer) database.spares.push(database.receive(this.withinMs, offer));
         }
         if (answer.databases === "unconfirmed" && (await transport.confirm(id, this.withinMs, first)))
           answer.databases = "committed";
@@ -162,9 +162,7 @@ export class Unit {
     if (typeof id !== "string") throw new TypeError("the id must be a string");
     const path = `/v1/txn/${encodeURIComponent(id)}${this.isRetried ? "?attempts=true" : ""}`;
     const delivery = { possible: false, withinMs: this.withinMs };
-    const answer = await this.shared.transport.call("GET", path, undefined, id, delivery).catch((error) => {
-      throw error.reason === "INVALID" && failures.get(error)?.repeatable === undefined ? outdatedGateway() : error;
-    });
+    const answer = await this.shared.transport.call("GET", path, undefined, id, delivery);
     if (answer.status !== "committed") return answer.id;
     throw alreadyCommitted(answer.id, answer.txid);
   }

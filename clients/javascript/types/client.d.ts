@@ -117,12 +117,7 @@ export class Client {
      */
     cancel(id: string): Promise<import("./values.js").Commit | null>;
     /**
-     * A new name under which to prepare a transaction in this database, and then for Transaction.branch().
-     * @param {string} database @returns {Promise<string>}
-     */
-    branchName(database: string): Promise<string>;
-    /**
-     * Returns such a name as `branch`, with the statements to run on your own connection before and after your work.
+     * Returns a name for Transaction.branch() as `branch`, with the statements to run before and after your work.
      * The branch is rolled back unless a commit includes it within `withinMs` after it is prepared.
      * @param {string} database @param {{withinMs?: number}} [options]
      * @returns {Promise<import("./values.js").Branch>}

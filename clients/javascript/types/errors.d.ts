@@ -2,7 +2,6 @@
 export function warn(code: string, message: string, cause?: unknown): void;
 /** @param {string} code @param {string} message @param {unknown} [cause] */
 export function warnOnce(code: string, message: string, cause?: unknown): void;
-export function outdatedGateway(): Refused;
 /** @param {string} message */
 export function invalid(message: string): Refused;
 /**

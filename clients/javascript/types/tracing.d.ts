@@ -1,5 +1,5 @@
 /**
- * Returns the label as an element of the Prefer header, which older gateways ignore.
+ * Returns the label as an element of the Prefer header.
  * @param {string} label
  */
 export function labelPreference(label: string): string;

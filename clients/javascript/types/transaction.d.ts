@@ -84,7 +84,7 @@ export class Transaction {
      */
     guard(name: Data): Transaction;
     /**
-     * What was prepared under this name, from Client.branchName(), commits or is rolled back with the rest.
+     * What was prepared under this name, from Client.newBranch(), commits or is rolled back with the rest.
      * @param {string} name
      */
     branch(name: string): Transaction;

@@ -55,9 +55,9 @@ export class Transport {
     commitNew(id: string, ops: string[], body: string, preference: string): Promise<any>;
     /**
      * @param {string} method @param {string} id @param {string} [body]
-     * @param {Delivery} [delivery]
+     * @param {Delivery} [delivery] @param {string[]} preferences Elements of the Prefer header, which may be empty.
      */
-    callId(method: string, id: string, body?: string | undefined, delivery?: Delivery | undefined, preference?: string): Promise<any>;
+    callId(method: string, id: string, body?: string | undefined, delivery?: Delivery | undefined, ...preferences: string[]): Promise<any>;
     /**
      * Aborts the id unless it has an outcome. The answer is a commit only if that had this body.
      * @param {string} id @param {string | undefined} body @param {number} first The monotonicMs() of the commit request.

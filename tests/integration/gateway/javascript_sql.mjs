@@ -12,7 +12,7 @@ await assert.rejects(db.txn().sql("shop", "SELECT ?", [1], { expectRows: 2 }).co
 await assert.rejects(db.txn().sql("ledger", "SELECT 1 / 0").commit(), { name: "Aborted", sqlstate: "22012" });
 
 const ledger = (statements) => `${execFileSync(process.env.PSQL, ["-XqAt", process.env.LEDGER, "-c", statements])}`;
-const name = await db.branchName("ledger");
+const { branch: name } = await db.newBranch("ledger");
 ledger(`BEGIN; INSERT INTO work VALUES ('${name}'); PREPARE TRANSACTION '${name}'`);
 await db.txn().branch(name).commit();
 assert.equal(ledger(`SELECT count(*) FROM work WHERE name = '${name}'`), "1\n");

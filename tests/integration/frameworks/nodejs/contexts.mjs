@@ -56,7 +56,7 @@ testWith(ORMS, "a database that joins again commits before the enclosing ones", 
   };
   await ledger.transaction(work).finally(() => fetch.mock.restore());
   const { body } = fetch.mock.calls.map((call) => call.arguments[1]).find(({ method }) => method === "PUT");
-  const wanted = await Promise.all(NAMES.map((name) => db.branchName(name)));
+  const wanted = await Promise.all(NAMES.map(async (name) => (await db.newBranch(name)).branch));
   assert.deepEqual(JSON.parse(body).ops.map(({ name }) => nodeOf(name)), wanted.map(nodeOf));
 });
 
