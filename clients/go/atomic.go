@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"reflect"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -66,15 +65,16 @@ type Block struct {
 	hasTurn      bool // It has a claim on each of its pools of one connection.
 	aheads       map[string]*ahead
 
-	entries   entries
-	idKnown   atomic.Bool // The application has seen or chosen the id, and so may look up the outcome.
-	branches  map[string]*Branch
-	templates map[string]*template
-	unused    map[string]spare // the names of the branches, until the first prepare
-	undecided []string         // the databases that Atomic rolls back before it returns
-	sent      *request         // the commit request
-	unknown   bool             // The commit request has no outcome yet.
-	impaired  bool             // A name has said that a part of the cluster is unavailable.
+	entries    entries
+	isIDChosen bool
+	idKnown    atomic.Bool // The application has seen or chosen the id, and so may look up the outcome.
+	branches   map[string]*Branch
+	templates  map[string]*template
+	unused     map[string]spare // the names of the branches, until the first prepare
+	undecided  []string         // the databases that Atomic rolls back before it returns
+	sent       *request         // the commit request
+	unknown    bool             // The commit request has no outcome yet.
+	impaired   bool             // A name has said that a part of the cluster is unavailable.
 }
 
 // ID returns the id under which the block will be committed. Calling it rules out a one-phase commit.
@@ -346,7 +346,10 @@ func (b *Block) commitPrepared(ctx, patient context.Context, names []string, o a
 	if err != nil {
 		return nil, err
 	}
-	r.preference = strings.TrimPrefix(r.preference+", assent-next", ", ")
+	r.prefer("assent-next")
+	if !b.isIDChosen {
+		r.prefer("assent-generated-id")
+	}
 	if err := b.preflight(ctx, o.within); err != nil {
 		return nil, err
 	}

@@ -75,10 +75,6 @@ func (b *Block) tryBegin(ctx context.Context, databases Databases, names []strin
 		if errs[i] = err; err != nil {
 			break
 		}
-		if own, ok := conn.(*sqlConn); ok {
-			_, hasDeadline := ctx.Deadline()
-			own.needsSession = len(databases) > 1 || hasDeadline
-		}
 		b.conns[name], b.undecided = conn, append(b.undecided, name)
 		if !isOwn(databases[name]) {
 			continue

@@ -41,18 +41,6 @@ func OpenDB(source driver.Connector) *sql.DB {
 	return c.pool.front
 }
 
-// Connections returns a second handle for the server connections of a database from [Open] or [OpenDB], which owns
-// that handle. Its statements belong to no block. Its settings apply to both, and from this call on it determines the
-// number of idle connections. Connections returns any other database itself.
-//
-// New programs need no such handle: they configure the database itself, and use [Outside] for separate work.
-func Connections(db *sql.DB) *sql.DB {
-	if c, ok := db.Driver().(*connector); ok {
-		return c.pool.share()
-	}
-	return db
-}
-
 // connector makes the connections of a database from OpenDB.
 type connector struct {
 	source driver.Connector

@@ -25,16 +25,13 @@ type serverPool struct {
 	blocks  atomic.Int32
 	holders atomic.Int32 // So many of the blocks have a connection.
 
-	mutex    sync.Mutex // database/sql may hold its own lock when it calls a method that takes this one.
-	parked   map[*lease]bool
-	wanted   int  // the number of leases that have a server connection or wait for one
-	limit    int  // the limit of servers, or 0
-	isShared bool // The application has the handle servers, so no server connection is parked.
+	mutex  sync.Mutex // database/sql may hold its own lock when it calls a method that takes this one.
+	parked map[*lease]bool
+	wanted int // the number of leases that have a server connection or wait for one
+	limit  int // the limit of servers, or 0
 
-	limiting    sync.Mutex // It guards the following fields, and the changes to both limits.
-	frontLimit  int        // the application's limit on front
-	serverLimit int        // the application's limit on servers
-	applied     int        // the lower of both
+	limiting   sync.Mutex // It guards the following field, and the changes to both limits.
+	frontLimit int        // the application's limit on front
 }
 
 // lease is the claim of one of the application's connections on a server connection. While the lease is parked, the
@@ -91,7 +88,7 @@ func (p *serverPool) park(l *lease) bool {
 		p.parked[l], l.isTaken = true, false
 	}
 	surplus := p.surplus()
-	isUseful := p.parked[l] || l.isOpener || p.isShared
+	isUseful := p.parked[l] || l.isOpener
 	p.mutex.Unlock()
 	closeAll(surplus)
 	return isUseful
@@ -132,7 +129,7 @@ func (p *serverPool) update(change func()) {
 
 // surplus takes as many server connections from parked leases as others are waiting for.
 func (p *serverPool) surplus() (conns []*sql.Conn) {
-	for len(p.parked) > 0 && (p.isShared || p.limit > 0 && p.wanted > p.limit) {
+	for len(p.parked) > 0 && p.limit > 0 && p.wanted > p.limit {
 		for l := range p.parked {
 			conns = append(conns, l.conn)
 			l.conn, l.server, l.hasLent = nil, nil, true
@@ -148,14 +145,6 @@ func closeAll(conns []*sql.Conn) {
 	for _, conn := range conns {
 		_ = conn.Close()
 	}
-}
-
-func (p *serverPool) share() *sql.DB {
-	var wasShared bool
-	if p.update(func() { wasShared, p.isShared = p.isShared, true }); !wasShared {
-		p.front.SetMaxIdleConns(math.MaxInt)
-	}
-	return p.servers
 }
 
 func (p *serverPool) isFull() bool {
@@ -184,16 +173,9 @@ func (p *serverPool) applyLimit() {
 	if !isLifted {
 		p.frontLimit = stats.MaxOpenConnections
 	}
-	current := p.servers.Stats().MaxOpenConnections
-	if current != p.applied {
-		p.serverLimit = current
-	}
-	if p.applied = min(p.frontLimit, p.serverLimit); p.applied == 0 {
-		p.applied = max(p.frontLimit, p.serverLimit)
-	}
-	if p.applied != current {
-		p.servers.SetMaxOpenConns(p.applied)
-		p.update(func() { p.limit = p.applied })
+	if p.frontLimit != p.servers.Stats().MaxOpenConnections {
+		p.servers.SetMaxOpenConns(p.frontLimit)
+		p.update(func() { p.limit = p.frontLimit })
 	}
 	if hasBlocks := p.blocks.Load() > 0; hasBlocks && !isLifted && p.frontLimit > 0 {
 		p.front.SetMaxOpenConns(lifted)

@@ -76,7 +76,6 @@ type sqlConn struct {
 	physical          any    // the driver's connection, or nil
 	pgConn            pgConn // It is nil unless the driver is pgx.
 	session           sessionID
-	needsSession      bool        // The session is worth a question, because the block has several databases or a deadline.
 	starting, started time.Time   // The transaction has begun between these two times.
 	isEnded           atomic.Bool // Another goroutine has closed the connection.
 

@@ -110,7 +110,7 @@ func (c *sqlConn) takeMark(ctx context.Context) error {
 		return nil
 	}
 	c.session = c.site.sessions.get(c.physical)
-	if c.session.mark == 0 && (c.needsSession || c.server != nil) {
+	if c.session.mark == 0 {
 		session := sessionID{mark: postgresql.NewMark()}
 		question := "SELECT CONNECTION_ID()," + strings.TrimPrefix(fmt.Sprintf(rules.TakeMark, fmt.Sprint(session.mark)), "DO")
 		if err := c.tx.QueryRowContext(ctx, question).Scan(&session.number, new(any)); err != nil {

@@ -101,7 +101,7 @@ func (b *Block) openLate(ctx context.Context, databases Databases, names []strin
 	} else if ctx.Err() == nil && errors.Is(patient.Err(), context.DeadlineExceeded) {
 		failure := b.failure(ErrAborted, "TIMED_OUT", fmt.Sprintf("%s has given the block no connection for %v; "+
 			"enlarge its pool", names[0], b.client.timeout.Round(time.Millisecond)), nil)
-		failure.isRepeatable = new(true)
+		failure.isRepeatable = true
 		return failure
 	}
 	return err

@@ -42,7 +42,7 @@ type Error struct {
 	sustained bool
 	closed    closed
 
-	isRepeatable *bool  // Whether the gateway has said that the same work may succeed later. An old one says nothing.
+	isRepeatable bool   // Whether the gateway has said that the same work may succeed later.
 	outcome      string // that of the other transaction, after ID_REUSED
 	answeredID   string
 }
@@ -69,11 +69,6 @@ func (e *Error) Unwrap() error { return e.Cause }
 
 func invalid(format string, args ...any) *Error {
 	return &Error{Kind: ErrRefused, Reason: "INVALID", Message: fmt.Sprintf(format, args...)}
-}
-
-func outdatedGateway() *Error {
-	return &Error{Kind: ErrRefused, Reason: "OUTDATED_GATEWAY",
-		Message: "the gateway is older than this package; upgrade all gateways before the packages"}
 }
 
 func hasReason(err error, reason string) bool {

@@ -86,12 +86,6 @@ func (b *Block) add(ctx context.Context, databases Databases) error {
 	if err := checkBlock(all, b.options); err != nil {
 		return err
 	}
-	for _, conn := range b.conns {
-		if own, ok := conn.(*sqlConn); ok && !own.needsSession {
-			own.needsSession = true
-			_ = own.takeMark(ctx) // The block's next statement reports a failure.
-		}
-	}
 	names := slices.DeleteFunc(databases.eager(), func(name string) bool { return added[name] == nil })
 	if len(names) > 0 {
 		if err := b.openLate(ctx, all, names); err != nil {

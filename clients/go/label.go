@@ -13,7 +13,7 @@ const maxLabelBytes = 64
 // unless the label has at most 64 bytes of UTF-8 without control characters.
 func (o *Ops) Label(label string) { o.label = label }
 
-// labelPreference returns the label as an element of the Prefer header, which older gateways ignore.
+// labelPreference returns the label as an element of the Prefer header.
 func labelPreference(label string) (string, error) {
 	isControl := func(r rune) bool { return unicode.In(r, unicode.Cc, unicode.Zl, unicode.Zp, unicode.Bidi_Control) }
 	if len(label) > maxLabelBytes || !utf8.ValidString(label) || strings.ContainsFunc(label, isControl) {

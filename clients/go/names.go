@@ -102,7 +102,7 @@ func (c *Client) requestName(ctx context.Context, key nameKey, brief bool) (spar
 	if err != nil {
 		return spare{}, err
 	} else if answer.Template == nil {
-		return spare{}, outdatedGateway()
+		return spare{}, &Error{Kind: ErrRefused, Reason: "HTTP", Message: "the response with a name is not a gateway's"}
 	}
 	return c.receive(key, answer), nil
 }

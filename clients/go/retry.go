@@ -125,7 +125,7 @@ func (c *Client) explainFailure(ctx context.Context, err error, o atomicOptions)
 // takeID avoids preparing branches that could never commit. In Retry, the gateway skips the ids that have aborted.
 func (b *Block) takeID(ctx context.Context, o atomicOptions) error {
 	b.idKnown.Store(true)
-	b.id = *o.id
+	b.id, b.isIDChosen = *o.id, true
 	r := txnRequest(http.MethodGet, b.id)
 	if r.within = o.within; o.isRetried() {
 		r.path += "?attempts=true"
@@ -141,8 +141,6 @@ func (b *Block) takeID(ctx context.Context, o atomicOptions) error {
 		return nil
 	case failure.Reason == "FORGOTTEN":
 		failure.Kind = ErrRefused // This block has done nothing.
-	case failure.Reason == "INVALID" && r.sent && failure.isRepeatable == nil:
-		return outdatedGateway()
 	}
 	return err
 }
@@ -161,7 +159,7 @@ func (b *Block) isTemporary(err error) bool {
 	// A network error may be the application's own, unless the block has lost or missed a connection.
 	isLost := b.hasLostConn && failure.Reason != "CANCELLED" && failure.Reason != "INVALID" || b.hasMissedConn
 	return failure.Kind == ErrUnavailable || failure.RetryAfter > 0 ||
-		failure.isRepeatable != nil && *failure.isRepeatable || errors.Is(err, errForeignName) ||
+		failure.isRepeatable || errors.Is(err, errForeignName) ||
 		errors.Is(err, errClockJump) || isTemporaryInDatabase(err) || isLost && mayBeLoss(err)
 }
 

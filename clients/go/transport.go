@@ -21,6 +21,9 @@ import (
 	"time"
 )
 
+// protocol is the number by which a gateway recognizes the release of this module.
+const protocol = "7"
+
 // A gateway closes the connection on a larger body before its refusal can be read.
 const maxBodyBytes = 64 << 20
 
@@ -141,7 +144,7 @@ type request struct {
 	method, path string
 	body         []byte
 	id           string
-	preference   string        // It is an element of the Prefer header, or empty.
+	preference   string        // It has elements of the Prefer header, or is empty.
 	untimed      bool          // The gateway takes no timeout for this path.
 	brief        bool          // Each gateway gets one short attempt.
 	sent         bool          // A copy has been given to a connection.
@@ -159,6 +162,10 @@ type request struct {
 
 func (r *request) decides() bool { return r.method == http.MethodPut || r.method == http.MethodDelete }
 
+func (r *request) prefer(element string) {
+	r.preference = strings.TrimPrefix(r.preference+", "+element, ", ")
+}
+
 // send makes one attempt. The caller must close the body of the response.
 func (c *Client) send(ctx context.Context, g *gateway, r *request, limit time.Duration) (*http.Response, *Error) {
 	var connecting, connected atomic.Bool
@@ -171,6 +178,8 @@ func (c *Client) send(ctx context.Context, g *gateway, r *request, limit time.Du
 		return nil, invalid("%v", err)
 	}
 	req.Header.Set("Content-Type", "application/json")
+	req.Header.Set("Assent-Protocol", protocol)
+	req.Header.Set("User-Agent", "assent-go")
 	if c.token != "" {
 		req.Header.Set("Authorization", "Bearer "+c.token)
 	}
@@ -224,14 +233,17 @@ func failureOf(response *http.Response, body []byte) *Error {
 	var answer struct {
 		Status, Reason, Message, TxID, SQLState string
 		ID, Outcome                             string
-		Sustained                               bool
-		Repeatable                              *bool
+		Sustained, Repeatable                   bool
 		RetryAfter                              uint32 `json:"retry_after"`
 		Closed                                  closed
 	}
 	if json.Unmarshal(body, &answer) != nil || answer.Reason == "" || status == http.StatusOK ||
 		!slices.Contains([]string{"aborted", "refused", "unknown", "mixed"}, answer.Status) {
 		answer.Status, answer.Reason, answer.Message = "", "HTTP", fmt.Sprintf("status %d: %.200q", status, body)
+	}
+	if status == http.StatusBadRequest && answer.Reason == "INVALID" && response.Header.Get("Assent-Protocol") == "" {
+		answer.Reason = "OUTDATED_GATEWAY"
+		answer.Message = "the gateway is older than this package; upgrade all gateways before the packages"
 	}
 	e := &Error{Kind: ErrRefused, Reason: answer.Reason, Message: answer.Message, TxID: answer.TxID,
 		SQLState: answer.SQLState, retryAt: retryTime(response), outcome: answer.Outcome, answeredID: answer.ID}

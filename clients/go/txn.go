@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"log"
 	"math/rand/v2"
 	"net/http"
 	"slices"
@@ -29,12 +28,7 @@ type Ops struct {
 
 func (o *Ops) add(members op) {
 	if o.sealed {
-		const late = "assent: cannot add an operation, because the block has ended; wait for its goroutines before it returns"
-		if o.client.OnePhase {
-			panic(late)
-		}
-		log.Print(late) // A panic would stop programs that were written for earlier releases.
-		return
+		panic("assent: cannot add an operation, because the block has ended; wait for its goroutines before it returns")
 	}
 	o.ops = append(o.ops, members)
 }
@@ -257,6 +251,9 @@ func (t *Txn) Commit(ctx context.Context) (commit *Commit, err error) {
 		return nil, err
 	}
 	r.waited = time.Since(began)
+	if isNew {
+		r.prefer("assent-generated-id")
+	}
 	if t.inDoubt == t.ID {
 		r.inDoubt, r.first = true, t.first
 	}

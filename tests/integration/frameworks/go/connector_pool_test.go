@@ -124,21 +124,20 @@ func TestConnector_keeps_its_limit_while_other_statements_wait_for_a_block(t *te
 	equal(t, []int{int(source.peak.Load()), db.Stats().MaxOpenConnections, db.Stats().InUse}, []int{limit, limit, 0})
 }
 
-func TestConnector_obeys_the_settings_of_both_handles(t *testing.T) {
-	for _, handle := range []func(*sql.DB) *sql.DB{assent.Connections, func(db *sql.DB) *sql.DB { return db }} {
-		db, source := openCounting(t, assent.OpenDB)
-		assent.Connections(db).SetMaxOpenConns(2)
-		equal(t, concurrently(20, func(int) error { return errorOf(db.Exec("SELECT pg_sleep(0.01)")) }), nil)
-		equal(t, source.peak.Load() <= 2, true)
-		handle(db).SetConnMaxLifetime(time.Millisecond)
-		before := source.opened.Load()
-		eventually(t, "old connections are replaced", func() bool { return db.Ping() == nil && source.opened.Load() > before+2 })
-	}
+func TestConnector_obeys_the_limit_and_the_lifetime(t *testing.T) {
+	db, source := openCounting(t, assent.OpenDB)
+	db.SetMaxOpenConns(2)
+	equal(t, concurrently(20, func(int) error { return errorOf(db.Exec("SELECT pg_sleep(0.01)")) }), nil)
+	equal(t, source.peak.Load() <= 2, true)
+	db.SetConnMaxLifetime(time.Millisecond)
+	before := source.opened.Load()
+	eventually(t, "old connections are replaced", func() bool { return db.Ping() == nil && source.opened.Load() > before+2 })
 }
 
 func TestConnector_closes_a_statement_that_has_changed_its_server_connection(t *testing.T) {
 	db, _ := openCounting(t, assent.OpenDB)
-	assent.Connections(db).SetMaxOpenConns(1)
-	equal(t, must(db.Prepare("SELECT * FROM account")).Close(), nil)
+	db.SetMaxOpenConns(1)
+	statement := must(db.Prepare("SELECT * FROM account"))
+	equal(t, nil, inBlock(db, func(context.Context) error { return statement.Close() }))
 	equal(t, must(plainLibrary(db).text(ctx, "SELECT count(*) FROM pg_prepared_statements WHERE statement LIKE 'SELECT * %'")), "0")
 }

@@ -7,6 +7,8 @@ import (
 	"database/sql/driver"
 	"fmt"
 	"os"
+	"regexp"
+	"runtime"
 	"testing"
 	"time"
 
@@ -59,14 +61,20 @@ func TestLibrary_goroutines_of_a_block_take_turns(t *testing.T) {
 	})
 }
 
+// isWaitingForServerConnection reads the stacks, because no pool of the application counts that wait.
+func isWaitingForServerConnection() bool {
+	stacks := make([]byte, 1<<20)
+	waiting := regexp.MustCompile(`\[select[^\n]*\ndatabase/sql\.\(\*DB\)\.conn\((.+\n)+?.*serverPool\)\.take`)
+	return waiting.Match(stacks[:runtime.Stack(stacks, true)])
+}
+
 // gorm#7465, go#16873
 func TestLibrary_a_block_proceeds_while_the_same_query_waits_for_the_pool(t *testing.T) {
 	withEachLibrary(t, func(t usage) {
 		var waiter chan error
-		servers := assent.Connections(t.db)
 		t.is(t.block(func(inside context.Context) error {
 			waiter = inGoroutine(func() error { return errorOf(t.balance(ctx, "bob")) })
-			eventually(t.T, "the query waits", func() bool { return servers.Stats().WaitCount > 0 })
+			eventually(t.T, "the query waits", isWaitingForServerConnection)
 			return errorOf(t.balance(inside, "bob"))
 		}), nil)
 		t.is(<-waiter, nil)
@@ -226,7 +234,7 @@ func TestConnector_works_with_pq_and_closes_statements(t *testing.T) {
 		return db.QueryRowContext(ctx, "SELECT $1::int", sql.NullInt16{Int16: 7, Valid: true}).Scan(&n)
 	}))
 	equal(t, n, 7)
-	conn := must(assent.Connections(db).Conn(ctx))
+	conn := must(db.Conn(ctx))
 	defer conn.Close()
 	must(0, conn.Raw(func(raw any) error {
 		equal(t, fmt.Sprintf("%T", raw.(interface{ Unwrap() driver.Conn }).Unwrap()), "*pq.conn")

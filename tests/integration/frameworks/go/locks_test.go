@@ -132,9 +132,7 @@ func TestThe_rows_are_freed_after_the_read_timeout_of_the_driver(t *testing.T) {
 	defer holder.Rollback()
 	must(holder.Exec(credit(held, 1)))
 	began := time.Now()
-	limited, cancel := context.WithTimeout(ctx, deadline) // Only a block with a deadline or company marks its session.
-	defer cancel()
-	_, err := client.Atomic(limited, assent.Databases{"shop": assent.DB(hasty)}, func(ctx context.Context, b *assent.Block) error {
+	_, err := client.Atomic(ctx, assent.Databases{"shop": assent.DB(hasty)}, func(ctx context.Context, b *assent.Block) error {
 		return errors.Join(a.exec(ctx, b, "shop", credit(account, 1)), a.exec(ctx, b, "shop", credit(held, 1)))
 	}, patient)
 	equal(t, []any{err != nil, lockedBalances("shop", account)}, []any{true, [2]int{}})

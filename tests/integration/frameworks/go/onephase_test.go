@@ -5,7 +5,7 @@ import (
 	"crypto/rand"
 	"database/sql"
 	"errors"
-	"log"
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -135,19 +135,15 @@ func TestA_reader_commits_after_the_keys_and_a_late_operation_panics(t *testing.
 	kept.Put("dc1/late", nil)
 }
 
-func TestA_late_operation_is_logged_without_OnePhase(t *testing.T) {
+func TestA_late_operation_also_panics_without_OnePhase(t *testing.T) {
 	var kept *assent.Block
 	must(client.Atomic(ctx, assent.Databases{"ledger": assentpgx.Conn(connectPgx(t))},
 		func(_ context.Context, b *assent.Block) error {
 			kept = b
 			return nil
 		}))
-	var logged strings.Builder
-	previous := log.Writer()
-	log.SetOutput(&logged)
+	defer func() { equal(t, strings.Contains(fmt.Sprint(recover()), "the block has ended"), true) }()
 	kept.Put("dc1/late", nil)
-	log.SetOutput(previous)
-	equal(t, strings.Contains(logged.String(), "the block has ended"), true)
 }
 
 func TestA_read_only_block_cannot_write_and_prepares_nothing(t *testing.T) {
