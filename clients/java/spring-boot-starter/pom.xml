@@ -11,7 +11,7 @@
 
   <!-- The supported versions, each with the Hibernate and Flyway that it manages. The tests run both. -->
   <properties>
-    <spring-boot.oldest>3.5.0</spring-boot.oldest>
+    <spring-boot.oldest>4.0.0</spring-boot.oldest>
     <spring-boot.newest>4.2.1</spring-boot.newest>
   </properties>
 
@@ -20,7 +20,7 @@
       <dependency>
         <groupId>org.springframework.boot</groupId>
         <artifactId>spring-boot-dependencies</artifactId>
-        <version>3.5.16</version>
+        <version>4.2.1</version>
         <type>pom</type>
         <scope>import</scope>
       </dependency>
@@ -38,8 +38,13 @@
       <artifactId>spring-boot-starter</artifactId>
     </dependency>
     <dependency>
-      <groupId>org.springframework</groupId>
-      <artifactId>spring-tx</artifactId>
+      <groupId>org.springframework.boot</groupId>
+      <artifactId>spring-boot-transaction</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>org.springframework.boot</groupId>
+      <artifactId>spring-boot-jms</artifactId>
+      <optional>true</optional>
     </dependency>
     <dependency>
       <groupId>org.springframework.boot</groupId>

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # The Java packages, built and installed outside the checkout, against PostgreSQL, MariaDB, MySQL and
 # ActiveMQ Artemis, and compared with Narayana and Atomikos. STRIDE=1 adds Spring's add-ons, a second MariaDB server,
-# more generated programs, and Spring's configurations under both ends of the supported versions instead of one.
+# more generated programs, and Spring's checks under both ends of the supported versions instead of one.
 #
 # Needs: a JDK 25 or later, Maven, and Maven Central for the first run.
 # shellcheck disable=SC1091,SC2119,SC2154 # The sourced files set variables.
@@ -21,9 +21,12 @@ JVM=(-XX:TieredStopAtLevel=1 -XX:+UseSerialGC)
 maven() { MAVEN_OPTS="${JVM[*]} ${MAVEN_OPTS-}" mvn -B -q -Dmaven.repo.local="$REPOSITORY" -Dmaven.test.skip "$@"; }
 
 build() {
-    local libraries
+    local boot libraries
     libraries=$("$HERE/classpath") || return
-    "$HERE/classpath" "$HERE/boot3.xml" >/dev/null && "$HERE/classpath" "$HERE/boot4.xml" >/dev/null || return
+    for boot in "${boots[@]}"; do
+        sed "0,/<version>.*</s//<version>$boot</" "$HERE/boot4.xml" >"$WORK/boot-$boot.xml"
+        "$HERE/classpath" "$WORK/boot-$boot.xml" >/dev/null || return
+    done
     cp -r clients/java "$WORK/packages"
     maven -f "$WORK/packages" install || return
     cp -r examples/java "$WORK/example"
@@ -81,7 +84,7 @@ all_agree() {
 }
 
 # classpath_with POM: the packages and the tests, with the libraries of that POM.
-classpath_with() { printf '%s:' "$WORK/classes" "$HERE" "$WORK"/packages/*/target/*.jar && "$HERE/classpath" "$HERE/$1"; }
+classpath_with() { printf '%s:' "$WORK/classes" "$HERE" "$WORK"/packages/*/target/*.jar && "$HERE/classpath" "$1"; }
 
 shop_copy_root() { mariadb --no-defaults --skip-ssl -S "$WORK/shop_copy/socket" -u root -BN <<<"$1"; }
 
@@ -101,7 +104,7 @@ copy_shop() {
 long_checks() {
     local addons
     checks SpringDifferential "$SAMPLE" 300
-    addons=$(classpath_with addons/pom.xml)
+    addons=$(classpath_with "$HERE/addons/pom.xml")
     ok "the tests of Spring's add-ons compile" javac -proc:none -cp "$addons" -d "$WORK/classes" "$HERE"/addons/*.java
     CLASSPATH=$addons checks AddOns true
     CLASSPATH=$addons checks AddOns false
@@ -109,6 +112,12 @@ long_checks() {
         checks WrongServer "jdbc:mariadb://127.0.0.1:$(cat "$WORK/copy-port")/bank?user=root&sslMode=disable"
 }
 
+# These are the oldest and the newest Spring Boot that the starter declares, or the one that the sample chooses.
+boots=()
+while read -r boot; do
+    ! in_sample 2 || boots+=("$boot")
+done < <(sed -nE 's/.*<spring-boot\.(old|new)est>([^<]*).*/\2/p' clients/java/spring-boot-starter/pom.xml)
+ok 'the starter declares its releases of Spring Boot' test ${#boots[@]} -gt 0 || finish
 echo "# Maven installs the packages and their dependencies into $REPOSITORY"
 build >"$WORK/build.log" 2>&1 &
 builder=$!
@@ -191,13 +200,8 @@ ledger 'CREATE SCHEMA fresh'
 for db in "${databases[@]:1}"; do
     "${db}_root" 'CREATE DATABASE fresh; GRANT ALL ON fresh.* TO app@localhost'
 done
-is 'the tests use the oldest and the newest Spring Boot that the starter declares' \
-    "$(grep -h -m 1 '<version>' "$HERE"/boot[34].xml | tr -dc '0-9.\n')" \
-    "$(sed -nE 's/.*<spring-boot\.(old|new)est>([^<]*).*/\2/p' clients/java/spring-boot-starter/pom.xml)"
-for boot in 3 4; do
-    coverage=()
-    ! in_sample 2 || coverage=(coverage)
-    CLASSPATH=$(classpath_with "boot$boot.xml") ASSENT_URL=$gateway_url checks Adoption "${coverage[@]}"
+for boot in "${boots[@]}"; do
+    CLASSPATH=$(classpath_with "$WORK/boot-$boot.xml") ASSENT_URL=$gateway_url checks Adoption coverage
 done
 [ "${STRIDE-}" != 1 ] || long_checks
 export SPRING_FLYWAY_ENABLED=false

@@ -39,9 +39,7 @@ import org.springframework.transaction.support.TransactionTemplate;
  * also runs the checks of other configurations, for which this JVM is already warm.
  */
 final class Adoption {
-    @EnableAutoConfiguration(excludeName = {
-        "org.springframework.boot.autoconfigure.orm.jpa.HibernateJpaAutoConfiguration",
-        "org.springframework.boot.hibernate.autoconfigure.HibernateJpaAutoConfiguration"})
+    @EnableAutoConfiguration(excludeName = "org.springframework.boot.hibernate.autoconfigure.HibernateJpaAutoConfiguration")
     static class WithoutJpa {
     }
 
@@ -72,7 +70,7 @@ final class Adoption {
                 "assent.jms.recovery-prefix=dc1/adoption/", "assent.jms.recovery-interval=1h",
                 "assent.branch-timeout=90s", "assent.request-timeout=15m", "assent.transaction-timeout=15m",
                 "spring.datasource.url=" + Bank.POOLS.get("ledger").getJdbcUrl() + "&currentSchema=" + schema,
-                "spring.datasource.hikari.minimum-idle=0", "spring.artemis.broker-url=" + System.getenv("BROKER"),
+                "spring.datasource.hikari.minimum-idle=1", "spring.artemis.broker-url=" + System.getenv("BROKER"),
                 "spring.flyway.schemas=" + schema, "spring.flyway.locations=adoption",
                 "spring.liquibase.change-log=adoption/changelog.sql", "liquibase.analytics.enabled=false",
                 "spring.data.jpa.repositories.enabled=false", "logging.level.root=off", "spring.main.banner-mode=off",

@@ -14,7 +14,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.Callable;
-import java.util.concurrent.locks.LockSupport;
 import javax.sql.DataSource;
 
 /**
@@ -36,23 +35,9 @@ final class Bank {
 
     static {
         for (String pair : System.getenv("DATABASES").split(" ")) {
-            HikariDataSource pool = new HikariDataSource() {
-                /**
-                 * Without a minimum of idle connections, HikariCP opens one too few if several threads ask at once,
-                 * or if it evicts one while a thread waits. Threads therefore wait here, one at a time.
-                 */
-                @Override
-                public synchronized Connection getConnection() throws SQLException {
-                    long end = System.currentTimeMillis() + getConnectionTimeout();
-                    while (isRunning() && getHikariPoolMXBean().getActiveConnections() >= getMaximumPoolSize()
-                            && System.currentTimeMillis() < end && !Thread.currentThread().isInterrupted()) {
-                        LockSupport.parkNanos(1_000_000);
-                    }
-                    return super.getConnection();
-                }
-            };
+            HikariDataSource pool = new HikariDataSource();
             pool.setJdbcUrl(pair.split("=", 2)[1]);
-            pool.setMinimumIdle(0);
+            pool.setMinimumIdle(1); // This is the least that the guide allows.
             pool.setMaximumPoolSize(60);
             POOLS.put(pair.split("=")[0], pool);
         }

@@ -14,9 +14,6 @@ import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.InputStreamReader;
-import java.lang.reflect.Constructor;
-import java.lang.reflect.InvocationTargetException;
-import java.lang.reflect.Method;
 import java.math.BigDecimal;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -31,7 +28,6 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Random;
 import java.util.concurrent.ForkJoinPool;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.Semaphore;
@@ -53,7 +49,6 @@ final class ClientChecks {
         data(db);
         retries(db, new Relay(args[0]));
         framing(db);
-        Checks.check("a damaged response is parsed or fails with an IOException", ClientChecks::fuzzResponses);
         access(db, args);
         System.exit(0);
     }
@@ -195,45 +190,6 @@ final class ClientChecks {
             Operations large = new Operations().put("dc1/x", "x".repeat(17 << 20));
             Checks.fails(RefusedException.class, "TOO_LARGE", () -> db.commit(large));
         });
-    }
-
-    private static void fuzzResponses() throws Exception {
-        String[] samples = {"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}",
-            "HTTP/1.1 100 Go\r\n\r\nHTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2;x\r\n{}\r\n0\r\nA: b\r\n\r\n"};
-        String[] pieces = {"", "\r", "\n", ":", ";", " ", "-", "0", "ffffffffffffffff", "\0", "\u00ff", "x".repeat(20000)};
-        Class<?> type = Class.forName("assent.client.PlainHttp");
-        Constructor<?> create = type.getDeclaredConstructors()[0];
-        Method send = type.getDeclaredMethod("send", String.class, String.class, Map.class, byte[].class, Duration.class);
-        create.setAccessible(true);
-        send.setAccessible(true);
-        Random random = new Random(1);
-        int parsed = 0;
-        int rejected = 0;
-        try (ServerSocket server = new ServerSocket(0, 9, InetAddress.getByName("127.0.0.1"))) {
-            for (int i = 0; i < 500; i++) {
-                StringBuilder response = new StringBuilder(samples[i % 2]);
-                int at = random.nextInt(response.length());
-                response.replace(at, at + random.nextInt(4), pieces[random.nextInt(pieces.length)]);
-                new Thread(new FutureTask<>(() -> {
-                    try (Socket socket = server.accept()) {
-                        socket.getInputStream().read(new byte[1024]);
-                        socket.getOutputStream().write(response.toString().getBytes());
-                    }
-                    return null;
-                })).start();
-                try {
-                    Object http = create.newInstance("http://127.0.0.1:" + server.getLocalPort(), PATIENT);
-                    send.invoke(http, "GET", "/", Map.of(), new byte[0], PATIENT);
-                    parsed++;
-                } catch (InvocationTargetException e) {
-                    if (!(e.getCause() instanceof IOException)) {
-                        throw e;
-                    }
-                    rejected++;
-                }
-            }
-        }
-        Checks.equal(parsed > 0 && rejected > 0, true);
     }
 
     private static void access(AssentClient db, String[] args) throws Exception {

@@ -49,7 +49,6 @@ final class Crashes {
         AssentClient client = AssentClient.builder(relay.url + "/" + id).timeout(Duration.ofHours(1)).build();
         Bank bank = new Bank(client, branchTimeout);
         bank.manager.setOverlapThreshold(Bank.NEVER); // The steps need a fixed order.
-        bank.manager.setOwnCommit(true); // A released program may still call it.
         try {
             bank.begin(id);
         } catch (SQLException e) {

@@ -17,9 +17,9 @@ import javax.sql.DataSource;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
-import org.springframework.boot.autoconfigure.data.jpa.JpaRepositoriesAutoConfiguration;
-import org.springframework.boot.autoconfigure.domain.EntityScan;
 import org.springframework.boot.builder.SpringApplicationBuilder;
+import org.springframework.boot.data.jpa.autoconfigure.DataJpaRepositoriesAutoConfiguration;
+import org.springframework.boot.persistence.autoconfigure.EntityScan;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.support.GenericApplicationContext;
 import org.springframework.jdbc.core.JdbcTemplate;
@@ -162,7 +162,7 @@ final class SpringChecks {
     static class StarterOnly {
     }
 
-    @EnableAutoConfiguration(exclude = JpaRepositoriesAutoConfiguration.class)
+    @EnableAutoConfiguration(exclude = DataJpaRepositoriesAutoConfiguration.class)
     @EntityScan(basePackageClasses = Account.class)
     static class Defaults {
     }

@@ -115,12 +115,11 @@ final class SpringEntityManagers {
                 Checks.fails(RuntimeException.class, "REQUIRES_NEW", () -> onePhase.commit(() -> body.accept(factory, id)));
                 body.accept(factory, id);
             }, "ledger"));
-            SpringApp.check("the shared entity manager that Spring 7 offers has the transaction's entities",
+            SpringApp.check("the shared entity manager that Spring offers has the transaction's entities",
                     id -> onePhase.undo(() -> {
                 SpringApp.Note note = SpringApp.Note.of(id);
                 onePhase.entities("unit").persist(note);
-                onePhase.beans.getBeanProvider(EntityManager.class)
-                        .ifAvailable(shared -> Checks.equal(shared.contains(note), true));
+                Checks.equal(onePhase.beans.getBean(EntityManager.class).contains(note), true);
             }));
             SpringApp.check("Spring Data, which unwraps the factory in a loop, recognizes Hibernate", id -> {
                 EntityManagerFactory factory = jta.factory("unit");

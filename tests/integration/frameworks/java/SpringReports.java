@@ -20,8 +20,8 @@ import java.util.function.IntConsumer;
 import java.util.stream.Stream;
 import javax.sql.DataSource;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
-import org.springframework.boot.autoconfigure.data.jpa.JpaRepositoriesAutoConfiguration;
 import org.springframework.boot.builder.SpringApplicationBuilder;
+import org.springframework.boot.data.jpa.autoconfigure.DataJpaRepositoriesAutoConfiguration;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.jdbc.core.JdbcTemplate;
@@ -42,7 +42,7 @@ final class SpringReports {
         Long id;
     }
 
-    @EnableAutoConfiguration(exclude = JpaRepositoriesAutoConfiguration.class)
+    @EnableAutoConfiguration(exclude = DataJpaRepositoriesAutoConfiguration.class)
     static class Tickets {
         @Bean
         PersistenceManagedTypes types() {

@@ -66,15 +66,12 @@ final class SpringUnits {
     }
 
     @EnableAutoConfiguration(excludeName = {
-        "org.springframework.boot.autoconfigure.jms.artemis.ArtemisAutoConfiguration",
         "org.springframework.boot.artemis.autoconfigure.ArtemisAutoConfiguration"})
     static class Automatic {
     }
 
     @EnableAutoConfiguration(excludeName = {
-        "org.springframework.boot.autoconfigure.jms.artemis.ArtemisAutoConfiguration",
         "org.springframework.boot.artemis.autoconfigure.ArtemisAutoConfiguration",
-        "org.springframework.boot.autoconfigure.orm.jpa.HibernateJpaAutoConfiguration",
         "org.springframework.boot.hibernate.autoconfigure.HibernateJpaAutoConfiguration"})
     static class WithoutJpa {
     }

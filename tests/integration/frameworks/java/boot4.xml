@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- The third-party libraries of Adoption.java under the newest supported Spring Boot. The parent pins their versions. -->
+<!-- The third-party libraries of Adoption.java under Spring Boot. test_java.sh replaces the parent's version. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <parent>

@@ -5,7 +5,7 @@
   <parent>
     <groupId>org.springframework.boot</groupId>
     <artifactId>spring-boot-starter-parent</artifactId>
-    <version>3.5.16</version>
+    <version>4.2.1</version>
     <relativePath/>
   </parent>
   <groupId>assent</groupId>
@@ -13,7 +13,7 @@
   <version>0</version>
 
   <properties>
-    <!-- The newest release. boot3.xml and boot4.xml keep those that Spring Boot manages. -->
+    <!-- The newest release. boot4.xml keeps the one that Spring Boot manages. -->
     <mariadb.version>4.0.0</mariadb.version>
   </properties>
 
@@ -39,16 +39,12 @@
       <artifactId>mysql-connector-j</artifactId>
     </dependency>
     <dependency>
-      <groupId>org.apache.activemq</groupId>
-      <artifactId>artemis-jakarta-client</artifactId>
+      <groupId>org.springframework.boot</groupId>
+      <artifactId>spring-boot-starter-artemis</artifactId>
     </dependency>
     <dependency>
-      <groupId>org.apache.activemq</groupId>
+      <groupId>org.apache.artemis</groupId>
       <artifactId>artemis-server</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>org.springframework</groupId>
-      <artifactId>spring-jms</artifactId>
     </dependency>
     <dependency>
       <groupId>org.springframework.boot</groupId>

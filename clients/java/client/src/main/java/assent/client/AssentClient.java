@@ -16,7 +16,6 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Function;
-import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import javax.net.ssl.SSLContext;
@@ -24,6 +23,8 @@ import javax.sql.DataSource;
 
 /** A client for assent-gateway. It is thread-safe. Failed calls throw an {@link AssentException}. */
 public final class AssentClient {
+    /** This preference lets the databases delete the evidence of an id early. */
+    static final String GENERATED_ID = "assent-generated-id";
     private static final byte[] NO_BODY = {};
     private static final SecureRandom RANDOM = new SecureRandom();
 
@@ -63,7 +64,8 @@ public final class AssentClient {
     public Commit commit(Operations operations) {
         String id = newId();
         transport.entrance.check(id, operations);
-        return transport.entrance.listen(operations, () -> commit(id, operations));
+        return transport.entrance.listen(operations,
+                () -> Commit.fromJson(request(id, operations, GENERATED_ID, Duration.ZERO).get()));
     }
 
     /** Commits at most once for this id. A repeated call with the same operations returns the first outcome. */
@@ -97,11 +99,6 @@ public final class AssentClient {
             list.addAll(transaction.conditions);
         }
         return body;
-    }
-
-    /** Commits as {@link #commit(String, Operations)} does, and never calls the predicate. */
-    public void commit(String id, Operations operations, Predicate<String> commitsBranch) {
-        commit(id, operations);
     }
 
     /** Commits the function's operations. If a key that it read has changed, the function is called again. */
@@ -150,18 +147,11 @@ public final class AssentClient {
         return Commit.fromJson(call("DELETE", id, NO_BODY, new Attempts(transport.timeout), Map.of()));
     }
 
-    /** Returns the spans of time in which commits to a key may have been discarded. Older gateways know of none. */
+    /** Returns the spans of time in which commits to a key may have been discarded. */
     public List<Loss> losses(String key) {
-        try {
-            return Transport.list(page("/v1/losses?key=" + Bytes.of(key).percentEncoded()).required("losses"),
-                    loss -> new Loss(loss.get("cause").asText(), Bytes.fromJson(loss.get("prefix")),
-                            loss.get("from_ms").asLong(), loss.get("to_ms").asLong()));
-        } catch (RefusedException e) {
-            if (!e.reason().equals("NO_ROUTE")) {
-                throw e;
-            }
-            return List.of();
-        }
+        return Transport.list(page("/v1/losses?key=" + Bytes.of(key).percentEncoded()).required("losses"),
+                loss -> new Loss(loss.get("cause").asText(), Bytes.fromJson(loss.get("prefix")),
+                        loss.get("from_ms").asLong(), loss.get("to_ms").asLong()));
     }
 
     /** Names a branch. Once prepared, the branch is rolled back unless a commit includes it within this time. */

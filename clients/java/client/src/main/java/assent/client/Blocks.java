@@ -91,18 +91,9 @@ public final class Blocks {
 
     /** Returns the first of the ids ID, ID~attempt-2 and so on that has not aborted. */
     public Attempt follow(String id, Duration within) {
-        try {
-            JsonNode answer = transport.call("GET", AssentClient.pathOf(id) + "?attempts=true", new byte[0], id,
-                    attempts(within), Map.of());
-            return new Attempt(answer.path("id").asText(), !answer.has("reason"));
-        } catch (RefusedException e) {
-            throw e.reason().equals("INVALID") && !e.answer.has("repeatable") ? outdatedGateway() : e;
-        }
-    }
-
-    private static RefusedException outdatedGateway() {
-        return new RefusedException(Transport.failure("OUTDATED_GATEWAY",
-                "the gateway is older than this package; upgrade all gateways before the packages"), null);
+        JsonNode answer = transport.call("GET", AssentClient.pathOf(id) + "?attempts=true", new byte[0], id,
+                attempts(within), Map.of());
+        return new Attempt(answer.path("id").asText(), !answer.has("reason"));
     }
 
     /**
@@ -147,7 +138,7 @@ public final class Blocks {
     /** Makes one attempt to have a prepared branch rolled back by its participant, and returns whether it was. */
     public boolean rollBack(String branch) {
         return transport.callOnce("DELETE", "/v1/prepared/" + branch, new byte[0], Duration.ofSeconds(2))
-                .map(response -> Transport.parse(response.status(), response.body(), false))
+                .map(response -> Transport.parse(response, false))
                 .filter(answer -> answer.path("status").asText().equals("rolled_back")).isPresent();
     }
 
@@ -183,14 +174,20 @@ public final class Blocks {
      *
      * @return whether all databases and services have confirmed the commit
      */
-    public boolean commit(String id, Operations operations, List<Name> names) {
-        return send(id, client.request(id, operations, "assent-next", withinOf(names)), operations, names);
+    public boolean commit(String id, boolean isIdGenerated, Operations operations, List<Name> names) {
+        return send(id, request(id, isIdGenerated, operations, names), operations, names);
     }
 
     /** Does the work of {@link #commit} on another thread. */
-    public CompletableFuture<Boolean> commitInBackground(String id, Operations operations, List<Name> names) {
-        Supplier<JsonNode> request = client.request(id, operations, "assent-next", withinOf(names));
+    public CompletableFuture<Boolean> commitInBackground(String id, boolean isIdGenerated, Operations operations,
+            List<Name> names) {
+        Supplier<JsonNode> request = request(id, isIdGenerated, operations, names);
         return CompletableFuture.supplyAsync(() -> send(id, request, operations, names), Transport.BACKGROUND);
+    }
+
+    private Supplier<JsonNode> request(String id, boolean isIdGenerated, Operations operations, List<Name> names) {
+        String preferences = isIdGenerated ? "assent-next, " + AssentClient.GENERATED_ID : "assent-next";
+        return client.request(id, operations, preferences, withinOf(names));
     }
 
     private static Duration withinOf(List<Name> names) {
@@ -258,13 +255,10 @@ public final class Blocks {
     }
 
     private static Name nameOf(String database, Duration within, JsonNode answer) {
-        if (!answer.has("template")) {
-            throw outdatedGateway();
-        }
         long now = System.nanoTime();
         return new Name(database, within, Branch.fromJson(answer), now,
                 now + answer.path("keep_ms").asLong() * 1_000_000,
                 Duration.ofMillis(answer.path("overlap_ms").asLong()), answer.path("impaired").asBoolean(),
-                new Template(answer.get("template")));
+                new Template(answer.required("template")));
     }
 }

@@ -17,10 +17,6 @@ public record Branch(String name, List<String> begin, List<String> prepare, List
             "CONCAT\\('assent-id-', LEFT\\(SHA2\\(X'(\\p{XDigit}++)', 256\\), "
             + "32\\), '([^']*+)', RIGHT\\('([^']*+)', 16\\)\\), CONCAT\\('([^']*+)', RIGHT\\('\\3', 32\\)\\)");
 
-    public Branch(String name, List<String> begin, List<String> prepare) {
-        this(name, begin, prepare, List.of());
-    }
-
     static Branch fromJson(JsonNode answer) {
         return new Branch(answer.get("branch").asText(), Transport.list(answer.get("begin"), JsonNode::asText),
                 Transport.list(answer.get("prepare"), JsonNode::asText),

@@ -64,7 +64,7 @@ public final class Reports {
     }
 
     private Answer answerOf(Transport.Response response) {
-        JsonNode json = Transport.parse(response.status(), response.body(), false);
+        JsonNode json = Transport.parse(response, false);
         return !json.has("token") ? null : new Answer(json.get("token").asText(),
                 Duration.ofMillis(json.path("pause_ms").asLong()), json.path("deadlock").textValue());
     }

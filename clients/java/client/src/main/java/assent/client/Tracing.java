@@ -50,7 +50,7 @@ final class Tracing {
         return API.flatMap(Api::traceparent);
     }
 
-    /** Returns the label as an element of the Prefer header, which older gateways ignore. */
+    /** Returns the label as an element of the Prefer header. */
     static String labelPreference(String label) {
         if (label.getBytes(UTF_8).length > LABEL_BYTES_MAX || CONTROLS.matcher(label).find()) {
             throw new IllegalArgumentException(

@@ -5,11 +5,11 @@ import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import java.io.IOException;
 import java.net.ConnectException;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpConnectTimeoutException;
+import java.net.http.HttpHeaders;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.security.cert.CertificateException;
@@ -43,19 +43,19 @@ final class Transport {
 
     /** A gateway closes the connection on a larger body before its refusal can be read. */
     private static final int MAX_BODY_BYTES = 64 << 20;
+    private static final String PROTOCOL_HEADER = "Assent-Protocol";
     private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(2);
     private static final Set<String> FAILURES = Set.of("aborted", "refused", "unknown", "mixed");
     private static final Pattern TLS_MISMATCH =
             Pattern.compile("(?i)unrecognized (ssl|record)|fatal alert: (handshake|protocol|.*certificate|unknown_ca)");
 
-    record Response(int status, String body, String retryAfter) {
+    record Response(int status, String body, HttpHeaders headers) {
     }
 
     final Gateways gateways;
     final Entrance entrance = new Entrance();
     final Duration timeout;
     final List<String> urls;
-    private final Map<String, PlainHttp> plain = new HashMap<>();
     private final String token;
     private final SSLContext tls;
     private final Map<String, HttpClient> clients = new ConcurrentHashMap<>();
@@ -72,8 +72,6 @@ final class Transport {
         this.token = token;
         this.timeout = timeout;
         this.tls = tls;
-        this.urls.stream().filter(PlainHttp::canReach)
-                .forEach(base -> plain.put(base, new PlainHttp(base, timeout.dividedBy(3))));
     }
 
     private static String checked(String url) {
@@ -99,9 +97,16 @@ final class Transport {
     }
 
     /** Parses a response. One that is not a gateway's, such as a proxy's page, is a failure with the reason HTTP. */
-    static ObjectNode parse(int status, String body, boolean aboutId) {
+    static ObjectNode parse(Response response, boolean aboutId) {
+        int status = response.status();
+        String body = response.body();
         try {
             JsonNode json = JSON.readTree(body);
+            if (status == 400 && json.path("reason").asText().equals("INVALID")
+                    && response.headers().firstValue(PROTOCOL_HEADER).isEmpty()) {
+                return failure("OUTDATED_GATEWAY",
+                        "the gateway is older than this package; upgrade all gateways before the packages");
+            }
             String word = json.path("status").asText();
             boolean isFailure = status != 200 && FAILURES.contains(word) && json.has("reason");
             boolean isAnswer = aboutId ? status == 200 && word.equals("committed") && json.has("txid")
@@ -147,14 +152,12 @@ final class Transport {
     /** The idle connections to a gateway that has not responded would probably not respond either. */
     void avoid(String base, Throwable cause) {
         gateways.note(base, Health.SILENT);
-        if (plain.containsKey(base)) {
-            plain.get(base).closeIdle();
-        } else if (cause instanceof TimeoutException) {
+        if (cause instanceof TimeoutException) {
             clients.remove(base); // An HttpClient cannot close them, and a new one costs a thread.
         }
     }
 
-    private Response probe(String base) throws ExecutionException, IOException, InterruptedException, TimeoutException {
+    private Response probe(String base) throws ExecutionException, InterruptedException, TimeoutException {
         Response response = exchange(base, "GET", "/readyz", authorization(), new byte[0], PROBE_TIMEOUT);
         gateways.note(base, isTemporary(response.status()) ? Health.FAILING : Health.WORKING);
         return response;
@@ -165,7 +168,8 @@ final class Transport {
     }
 
     private static HttpRequest.Builder request(String base, String path, Map<String, String> headers) {
-        HttpRequest.Builder request = HttpRequest.newBuilder(URI.create(base + path));
+        HttpRequest.Builder request = HttpRequest.newBuilder(URI.create(base + path))
+                .header(PROTOCOL_HEADER, "7").header("User-Agent", "assent-java");
         headers.forEach(request::header);
         return request;
     }
@@ -201,9 +205,9 @@ final class Transport {
                 Response response = exchange(base, method, path, headers, body, attempts.patience(millis));
                 gateways.note(base, Health.WORKING);
                 int status = response.status();
-                ObjectNode answer = parse(status, response.body(), id != null);
+                ObjectNode answer = parse(response, id != null);
                 if (!attempts.isUrgent() || status == 429 || answer.has("retry_after")) {
-                    attempts.hold(base, response.retryAfter());
+                    attempts.hold(base, response.headers().firstValue("Retry-After").orElse(""));
                 }
                 String reason = answer.path("reason").asText();
                 if (!answer.has("reason") || !decides && id != null && reason.equals("NOT_FOUND")) {
@@ -230,7 +234,7 @@ final class Transport {
                 }
                 gateways.note(base, Health.FAILING);
                 mayHaveDecided = decides;
-            } catch (ExecutionException | IOException | TimeoutException e) {
+            } catch (ExecutionException | TimeoutException e) {
                 Throwable cause = e instanceof ExecutionException ? e.getCause() : e;
                 avoid(base, cause);
                 if (isTlsFailure(cause)) {
@@ -261,7 +265,7 @@ final class Transport {
             Response response = exchange(base, method, path, authorization(), body, patience);
             gateways.note(base, isTemporary(response.status()) ? Health.FAILING : Health.WORKING);
             return Optional.of(response);
-        } catch (ExecutionException | IOException | TimeoutException e) {
+        } catch (ExecutionException | TimeoutException e) {
             avoid(base, e instanceof ExecutionException ? e.getCause() : e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -280,10 +284,10 @@ final class Transport {
     }
 
     private Response exchange(String base, String method, String path, Map<String, String> headers, byte[] body,
-            Duration patience) throws ExecutionException, IOException, InterruptedException, TimeoutException {
+            Duration patience) throws ExecutionException, InterruptedException, TimeoutException {
         headers.put("Content-Type", "application/json");
-        if (plain.containsKey(base)) {
-            return plain.get(base).send(method, path, headers, body, patience);
+        if (Thread.interrupted()) {
+            throw new InterruptedException();
         }
         HttpRequest request = request(base, path, headers).method(method, HttpRequest.BodyPublishers.ofByteArray(body))
                 .build();
@@ -292,8 +296,7 @@ final class Transport {
                 BACKGROUND.submit(() -> http(base).send(request, HttpResponse.BodyHandlers.ofString()));
         try {
             HttpResponse<String> response = future.get(patience.toMillis(), TimeUnit.MILLISECONDS);
-            return new Response(response.statusCode(), response.body(),
-                    response.headers().firstValue("Retry-After").orElse(""));
+            return new Response(response.statusCode(), response.body(), response.headers());
         } finally {
             future.cancel(true);
         }

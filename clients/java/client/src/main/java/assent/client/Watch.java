@@ -1,8 +1,11 @@
 package assent.client;
 
+import assent.client.Transport.Response;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
+import java.net.http.HttpHeaders;
 import java.net.http.HttpResponse;
+import java.util.Map;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Flow;
@@ -73,7 +76,7 @@ public final class Watch implements AutoCloseable {
                 Thread.currentThread().interrupt();
                 throw new UnknownException(Transport.failure("INTERRUPTED", "the thread was interrupted"), null);
             } catch (IOException e) {
-                String retryAfter = lines.retryAfter;
+                String retryAfter = lines.headers.firstValue("Retry-After").orElse("");
                 boolean hasResponded = Transport.isTemporary(lines.status);
                 disconnect();
                 attempts = attempts == null ? new Attempts(transport.timeout) : attempts;
@@ -101,13 +104,13 @@ public final class Watch implements AutoCloseable {
         final CompletableFuture<?> response;
         private final BlockingQueue<Object> queue = new LinkedBlockingQueue<>();
         private volatile int status;
-        private volatile String retryAfter = "";
+        private volatile HttpHeaders headers = HttpHeaders.of(Map.of(), (_, _) -> true);
 
         Lines(String base) {
             this.base = base;
             String path = "/v1/watch?" + range.query() + (position == 0 ? "" : "&since=" + position);
             response = transport.http(base).sendAsync(transport.request(base, path).build(), head -> {
-                retryAfter = head.headers().firstValue("Retry-After").orElse("");
+                headers = head.headers();
                 status = head.statusCode();
                 return HttpResponse.BodySubscribers.fromLineSubscriber(this);
             });
@@ -124,7 +127,7 @@ public final class Watch implements AutoCloseable {
                 Object item = queue.poll(SILENCE_SECONDS, TimeUnit.SECONDS);
                 if (status != 0 && status != 200 && !Transport.isTemporary(status)) {
                     String body = item instanceof String text ? text : "";
-                    throw new RefusedException(Transport.parse(status, body, false), null);
+                    throw new RefusedException(Transport.parse(new Response(status, body, headers), false), null);
                 }
                 if (!(item instanceof String line)) {
                     throw item == null ? new IOException("the gateway is silent") : new IOException((Throwable) item);
@@ -133,7 +136,7 @@ public final class Watch implements AutoCloseable {
                 if (line.startsWith("data: ")) {
                     data = line.substring("data: ".length());
                 } else if (line.isEmpty() && data != null) {
-                    JsonNode event = Transport.parse(status, data, false);
+                    JsonNode event = Transport.parse(new Response(status, data, headers), false);
                     if (event.has("reason")) {
                         throw new RefusedException(event, null);
                     }

@@ -105,10 +105,6 @@ public final class AssentTransactionManager
         this.combines = combines;
     }
 
-    /** Has no effect, because the participants commit all branches. */
-    public void setOwnCommit(boolean ownCommit) {
-    }
-
     public boolean isOnePhase() {
         return onePhase;
     }

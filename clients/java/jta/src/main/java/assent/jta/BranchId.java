@@ -25,7 +25,7 @@ record BranchId(String global, String qualifier) implements Xid {
                 random.getLeastSignificantBits());
     }
 
-    /** Returns when the transaction began, or 0 for a branch of an earlier release. */
+    /** Returns when the transaction began, or 0 for a stored branch whose id has no time. */
     long beganMillis() {
         String transaction = global.substring(UUID_DIGITS);
         return transaction.charAt(12) == '7' ? Long.parseLong(transaction, 0, 12, 16) : 0;
@@ -36,7 +36,7 @@ record BranchId(String global, String qualifier) implements Xid {
         return prefix + global.substring(UUID_DIGITS) + "0000";
     }
 
-    /** Returns how a decision lists this branch. Earlier releases take it for an unknown resource, and keep the key. */
+    /** Returns how a decision lists this branch. */
     String label(String resource) {
         return resource + ":" + qualifier;
     }

@@ -233,7 +233,6 @@ final class DatabaseBranch {
             prepared = true;
         });
         prepareNanos = System.nanoTime() - start;
-        source.distance.notePrepare(prepareNanos);
     }
 
     /** Waits until an overlapped prepare leaves, so that the participant need not poll for it meanwhile. */

@@ -116,9 +116,10 @@ final class DatabaseBranches {
         writers.forEach(DatabaseBranch::handOver);
         List<Blocks.Name> names = listed.stream().map(branch -> branch.supplied).toList();
         if (writers.stream().anyMatch(DatabaseBranch::isOverlapped)) {
-            return awaitOverlapped(id, manager.client.blocks().commitInBackground(id, operations, names), hasOperations);
+            return awaitOverlapped(id, manager.client.blocks().commitInBackground(id, generatedId, operations, names),
+                    hasOperations);
         }
-        return manager.client.blocks().commit(id, operations, names);
+        return manager.client.blocks().commit(id, generatedId, operations, names);
     }
 
     /** A rejected prepare settles the outcome at once, whereas the participant would wait a second for its branch. */

@@ -9,13 +9,12 @@ import java.util.Objects;
  * all of them, so the fastest recent request counts.
  */
 final class Distance {
-    private static final Duration DEFAULT_THRESHOLD = Duration.ofMillis(5);
     private static final long RECENT_NANOS = Duration.ofMinutes(1).toNanos();
     /** A participant waits this long for a prepare that it does not see running. */
     static final long PATIENCE_NANOS = Duration.ofSeconds(1).toNanos();
 
-    /** This comes with each branch name, except from a gateway of release 0.4.0. */
-    volatile Duration gatewayThreshold;
+    /** Each branch name replaces this default. */
+    volatile Duration gatewayThreshold = Duration.ofMillis(5);
     private final AssentTransactionManager manager;
     private volatile long fastestNanos;
     private long expiryNanos = System.nanoTime();
@@ -43,13 +42,6 @@ final class Distance {
         }
     }
 
-    /** Participants of release 0.4.0 do not wait for a running prepare, so one near their limit suspends the overlap. */
-    void notePrepare(long nanos) {
-        if (gatewayThreshold == null && nanos >= PATIENCE_NANOS / 2) {
-            noteRequest(0);
-        }
-    }
-
     /** A slow prepare may have caused the abort although it succeeded, so a retry should not overlap it. */
     void noteAbort(long prepareNanos) {
         if (prepareNanos > PATIENCE_NANOS) {
@@ -58,8 +50,7 @@ final class Distance {
     }
 
     boolean isDistant() {
-        Duration threshold = Objects.requireNonNullElse(manager.overlapThreshold,
-                Objects.requireNonNullElse(gatewayThreshold, DEFAULT_THRESHOLD));
+        Duration threshold = Objects.requireNonNullElse(manager.overlapThreshold, gatewayThreshold);
         return Duration.ofNanos(fastestNanos).compareTo(threshold) >= 0;
     }
 }

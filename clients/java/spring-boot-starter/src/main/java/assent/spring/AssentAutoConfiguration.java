@@ -4,7 +4,6 @@ import assent.client.AssentClient;
 import assent.jta.AssentTransactionManager;
 import assent.jta.XaRecovery;
 import java.time.Duration;
-import java.util.List;
 import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
@@ -14,22 +13,15 @@ import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean
 import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
 import org.springframework.boot.ssl.SslBundles;
+import org.springframework.boot.transaction.autoconfigure.TransactionManagerCustomizers;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Lazy;
 import org.springframework.context.annotation.Primary;
-import org.springframework.transaction.TransactionManager;
 import org.springframework.transaction.jta.JtaTransactionManager;
-import org.springframework.util.ClassUtils;
 
-/** Makes Assent the application's transaction manager. Spring Boot 3 and 4 use different package names. */
+/** Makes Assent the application's transaction manager. */
 @AutoConfiguration(beforeName = {
-    "org.springframework.boot.autoconfigure.jdbc.DataSourceTransactionManagerAutoConfiguration",
-    "org.springframework.boot.autoconfigure.jms.activemq.ActiveMQAutoConfiguration",
-    "org.springframework.boot.autoconfigure.jms.artemis.ArtemisAutoConfiguration",
-    "org.springframework.boot.autoconfigure.orm.jpa.HibernateJpaAutoConfiguration",
-    "org.springframework.boot.autoconfigure.transaction.TransactionAutoConfiguration",
-    "org.springframework.boot.autoconfigure.transaction.jta.JtaAutoConfiguration",
     "org.springframework.boot.activemq.autoconfigure.ActiveMQAutoConfiguration",
     "org.springframework.boot.artemis.autoconfigure.ArtemisAutoConfiguration",
     "org.springframework.boot.hibernate.autoconfigure.HibernateJpaAutoConfiguration",
@@ -38,10 +30,6 @@ import org.springframework.util.ClassUtils;
     "org.springframework.boot.transaction.jta.autoconfigure.JtaAutoConfiguration"})
 @EnableConfigurationProperties(AssentProperties.class)
 public class AssentAutoConfiguration {
-    private static final List<String> CUSTOMIZERS = List.of(
-            "org.springframework.boot.autoconfigure.transaction.TransactionManagerCustomizers",
-            "org.springframework.boot.transaction.autoconfigure.TransactionManagerCustomizers");
-
     @Bean
     @ConditionalOnMissingBean
     AssentClient assentClient(AssentProperties properties, ObjectProvider<SslBundles> bundles) {
@@ -70,20 +58,12 @@ public class AssentAutoConfiguration {
     /** This bean is unconditional: if a local manager replaced it, each database would commit separately. */
     @Bean
     @Primary
-    JtaTransactionManager transactionManager(AssentTransactionManager manager, ListableBeanFactory beans)
-            throws ReflectiveOperationException {
+    JtaTransactionManager transactionManager(AssentTransactionManager manager, ListableBeanFactory beans) {
         JtaTransactionManager adapter = new SpringTransactionManager(manager,
                 beans.getBean(DataSourceEnlister.class).enlisted, persistence(beans));
         adapter.setAllowCustomIsolationLevels(true);
         adapter.setTransactionSynchronizationRegistry(manager);
-        for (String name : CUSTOMIZERS) {
-            if (ClassUtils.isPresent(name, getClass().getClassLoader())) {
-                Class<?> type = Class.forName(name);
-                for (Object customizers : beans.getBeanProvider(type)) {
-                    type.getMethod("customize", TransactionManager.class).invoke(customizers, adapter);
-                }
-            }
-        }
+        beans.getBeanProvider(TransactionManagerCustomizers.class).forEach(each -> each.customize(adapter));
         // A failed commit has always ended the transaction. This setting would report an unknown outcome as a rollback.
         adapter.setRollbackOnCommitFailure(false);
         return adapter;

@@ -5,7 +5,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import org.springframework.boot.context.properties.ConfigurationProperties;
-import org.springframework.boot.context.properties.bind.ConstructorBinding;
 import org.springframework.boot.context.properties.bind.DefaultValue;
 
 /**
@@ -14,7 +13,6 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
  * @param url the gateways, in the order of preference
  * @param onePhase whether a transaction that writes to at most one database commits without the cluster
  * @param combine whether concurrent transactions share their votes
- * @param ownCommit has no effect
  * @param token the bearer token for the gateways
  * @param sslBundle the name of the SSL bundle that holds the trusted certificates
  * @param requestTimeout the time for which a request to the gateways is repeated
@@ -32,7 +30,6 @@ public record AssentProperties(
         @DefaultValue("http://127.0.0.1:7080") List<String> url,
         boolean onePhase,
         @DefaultValue("true") boolean combine,
-        boolean ownCommit,
         String token,
         String sslBundle,
         @DefaultValue("30s") Duration requestTimeout,
@@ -45,19 +42,10 @@ public record AssentProperties(
         @DefaultValue Set<String> excludedDataSources,
         @DefaultValue Jms jms) {
     /** Spring's own managers have no default timeout, but a broker needs one to end the branch of a dead process. */
-    @ConstructorBinding
     public AssentProperties {
         if (transactionTimeout == null) {
             transactionTimeout = onePhase && jms.recoveryPrefix() == null ? Duration.ofDays(7) : Duration.ofSeconds(60);
         }
-    }
-
-    /** Leaves onePhase, combine and ownCommit at their defaults. */
-    public AssentProperties(List<String> url, String token, String sslBundle, Duration requestTimeout,
-            Duration transactionTimeout, Duration branchTimeout, boolean waitForDatabases, Duration overlapThreshold,
-            String idPrefix, Map<String, String> dataSources, Set<String> excludedDataSources, Jms jms) {
-        this(url, false, true, false, token, sslBundle, requestTimeout, transactionTimeout, branchTimeout,
-                waitForDatabases, overlapThreshold, idPrefix, dataSources, excludedDataSources, jms);
     }
 
     /**
