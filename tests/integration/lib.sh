@@ -28,7 +28,12 @@ WORK=$(mktemp -d "${TMPDIR:-/tmp}/assent-test.XXXXXX") || exit 1
 # The shell's own remarks, most of them about processes that were killed; cleanup() shows the others.
 exec 3>&1 2>"$WORK/shell.err"
 export ASSENT_LOG=json
-# On a busy machine, the client packages could take a database for a distant one. DISTANT=1 makes them always do so.
+# With DISTANT=1, the client packages treat every database as distant, and with 0 as nearby, however busy the machine is.
+# The sample makes two of the four language suites distant. With STRIDE=1 all are nearby, and the release repeats them.
+case ${STRIDE-}:${0##*/} in
+:test_python.sh | :test_go.sh) export DISTANT=${DISTANT:-$((SAMPLE % 2))} ;;
+:test_nodejs.sh | :test_java.sh) export DISTANT=${DISTANT:-$((1 - SAMPLE % 2))} ;;
+esac
 export ASSENT_TEST_OVERLAP_MS=$((${DISTANT:-0} ? 0 : 3600000))
 export XDG_STATE_HOME=$WORK/state
 unset ASSENT_CRASH_AT ASSENT_CLUSTER ASSENT_CREDENTIALS ASSENT_DATA "${!OTEL_@}"

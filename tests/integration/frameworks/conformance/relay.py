@@ -56,8 +56,8 @@ def without_tls(greeting):
 class Handler(BaseHTTPRequestHandler):
     def answer(self, status, body):
         with suppress(OSError):
-            self.wfile.write(b"HTTP/1.1 %d X\r\nConnection: close\r\nLocation: /login\r\nContent-Length: %d\r\n\r\n%s"
-                             % (status, len(body), body))
+            self.wfile.write(b"HTTP/1.1 %d X\r\nConnection: close\r\nLocation: /login\r\nAssent-Protocol: 7\r\n"
+                             b"Content-Length: %d\r\n\r\n%s" % (status, len(body), body))
 
     def do_GET(self):
         response = forward("GET", self.path)
@@ -134,6 +134,7 @@ class Handler(BaseHTTPRequestHandler):
             self.answer(*self.commit(body))  # An earlier block, whose prepare has failed, did not wait for it.
             return
         self.server.commits.append((id, self.headers["Idempotency-Age"]))
+        self.server.is_id_generated = "assent-generated-id" in self.headers.get("Prefer", "")
         self.server.branches = [op["name"] for op in json.loads(body)["ops"] if op["op"] == "branch"]
         fault, *rest = self.server.faults.pop(0) if self.server.faults else [""]
         if fault == "cancelled":
@@ -166,6 +167,7 @@ class Relay(ThreadingHTTPServer):
         self.commits = []  # The id and the age of each commit request.
         self.is_bypassed = False  # Whether a commit request may first go to an address that records nothing.
         self.branches = []  # The names of the branches in the last commit request.
+        self.is_id_generated = False  # Whether that request has said that the package generated its id.
         self.lookups = []  # A fault for each of the next lookups of an outcome.
         self.names = ""  # The fault of all requests for names.
         self.impaired = ""  # If set, names say that the cluster is impaired, and this is a key of PREFLIGHTS.

@@ -52,6 +52,7 @@ class Call:
     def __init__(self, caller, faults, id, around):
         self.caller, self.faults, self.around = caller, faults, around
         self.row, self.requests, self.reports = uuid.uuid4().hex, [], []
+        self.protocols = set()  # The values of the header Assent-Protocol.
         self.id = "-" if caller == "no id" else id or f"order-{self.row}"
         self.lock, self.next_request, self.forwarding = threading.Lock(), threading.Event(), []
         self.has_ended = self.is_outrun = False
@@ -114,6 +115,7 @@ class Handler(BaseHTTPRequestHandler):
         body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         headers = {name: self.headers[name] for name in ["Idempotency-Age"] if name in self.headers}
         call, number, kind = self.server.calls[row], 0, None
+        call.protocols.add(self.headers["Assent-Protocol"])
         if path.startswith(("v1/txn/", "v1/branches/")):
             number, kind, next_request = call.admit(self.command, "/" + path)
         elif path == "v1/blocks":
@@ -158,10 +160,11 @@ def outrun_after(*outcomes):
     return lambda request: (request.send(), request.call.outrun(*outcomes))[0]
 
 
-def without_template(request):
-    name = json.loads(request.send()[1])
-    del name["template"]
-    return 200, json.dumps(name).encode()
+def rejecting_the_protocol(request):
+    """A gateway of release 0.6.0 answers like this, and sends no number of its own."""
+    if request.call.protocols != {"7"}:
+        return request.send()
+    return 400, b'{"status": "refused", "reason": "INVALID", "message": "unknown header", "repeatable": false}'
 
 
 def proxy_error_at_first(request):
@@ -254,7 +257,7 @@ class Retries:
             request.send(), answering(500, "mixed", "MIXED", sqlstate="40001")(request))[1]}), "mixed", False
         yield "a proxy's error for every name is temporary", self.run(
             "no id", around={"POST": proxy_error_at_first}), "committed", None
-        call = self.run("no id", around={"POST": without_template})
+        call = self.run("no id", around={"POST": rejecting_the_protocol})
         yield "an older gateway is refused before the first write", call, "failed", False, (
             "upgrade" in call.said and ("PUT", 1) not in call.requests)
 

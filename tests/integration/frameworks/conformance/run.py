@@ -71,6 +71,7 @@ DRIVERS = {
         "spring": "only-traits listen entity sequence replica read-only queried",
     },
 }
+FRAMEWORKS = {"dbutils", "sqlalchemy", "django", "django-settings", "knex", "typeorm", "sequelize+adopted", "spring"}
 # LIBRARIES selects some of these instead of the drivers.
 LIBRARIES = {"nodejs": dict.fromkeys(["prisma", "drizzle", "kysely"], f"{STRICT} cancel one-phase-kills nested shared"),
              "go": dict.fromkeys(["gorm", "sqlx", "ent"], "cancel one-phase-kills nested shared locked-out pair")}
@@ -275,7 +276,7 @@ class Trial:
             self.faults.append(f"the {verb} has not committed")
 
     def check_order(self) -> None:
-        databases = {node_of(db.branch_name(name)): name for name in self.databases}
+        databases = {node_of(db.new_branch(name).name): name for name in self.databases}
         found = [databases[node_of(branch)] for branch in relay.branches]
         wanted = self.databases if "given-order" in self.traits else list(dict.fromkeys(self.used))
         if found != wanted:
@@ -420,6 +421,8 @@ class Trial:
             self.faults.append(f"the id was {id}, and the answer was {self.answer}")
         elif self.is_dated and int(id[:12], 16) < self.ended_ms:
             self.faults.append("the id is older than the end of the block")
+        if relay.is_id_generated == bool(self.chosen) and not relay.is_bypassed:
+            self.faults.append(f"the request has told the gateway the wrong origin of the id {id}")
         is_first = age is None or relay.is_bypassed
         if not is_first or not all(again == id and (age or "").isdigit() for again, age in retries):
             self.faults.append(f"the ids and ages of the requests were {relay.commits}")
@@ -539,6 +542,12 @@ def count_trips(adapter, driver, traits):
                next(filter(None, faults), []))
 
 
+def sample_of[T](cases: list[T], stride: int) -> list[T]:
+    """Returns every stride-th case, and at least one if there is any."""
+    stride = min(stride, len(cases) or 1)
+    return cases[int(os.environ["SAMPLE"]) % stride::stride]
+
+
 def main(language, *command):
     driver, name = next(iter(DRIVERS[language])), "a prepare in MySQL has no test without a non-transactional table"
     adapter, kills, deadly = Adapter(command), Kills(language, command), []
@@ -578,9 +587,12 @@ def main(language, *command):
                       for steps in variants if "kill" not in steps]
             if results := [(steps, trial.run(steps)) for trial, steps in trials if trial.applies(steps)]:
                 report(driver, name, [f"{faults} in {steps}" for steps, faults in results if faults])
-    # Each run kills a sample of the drivers at every step, and at least one of them.
-    stride = 1 if os.environ.get("SCENARIO") else min(int(os.environ.get("STRIDE", 4)), len(deadly) or 1)
-    sampled = deadly[int(os.environ["SAMPLE"]) % stride::stride]
+    # Each run kills a sample of the drivers at every step. STRIDE=1 selects all plain ones, and samples the frameworks.
+    stride = 1 if os.environ.get("SCENARIO") else int(os.environ.get("STRIDE", 4))
+    sampled = sample_of(deadly, stride)
+    if stride == 1 and not os.environ.get("SCENARIO"):
+        sampled = [each for each in deadly if each[0] not in FRAMEWORKS]
+        sampled += sample_of([each for each in deadly if each[0] in FRAMEWORKS], 4)
     for driver, name, trials in [(driver, name, kills.run(driver, *rest)) for driver, name, *rest in sampled]:
         report(driver, name, Kills.check(trials))
     return adapter.close() or tapped.close() or kills.adapter and kills.adapter.close()

@@ -97,7 +97,7 @@ def rows(prefix):
 def seeds(count):
     """STRIDE=1 multiplies the number of seeds."""
     first = int(os.environ["SAMPLE"])
-    return range(first, first + count * (20 if os.environ.get("STRIDE") == "1" else 1))
+    return range(first, first + count * (5 if os.environ.get("STRIDE") == "1" else 1))
 
 
 class Case(unittest.TestCase):

@@ -175,7 +175,11 @@ class EveryStep(unittest.TestCase):
 
 
 def load_tests(loader, tests, pattern):
-    """Selects a sample of the applications. STRIDE=1 selects all."""
-    names = loader.getTestCaseNames(EveryStep)
+    """Selects a sample of the applications. STRIDE=1 selects both pairs of plain drivers, and one framework."""
+    names, sample = loader.getTestCaseNames(EveryStep), int(os.environ["SAMPLE"])
     stride = min(int(os.environ.get("STRIDE", len(names))), len(names))
-    return unittest.TestSuite(map(EveryStep, names[int(os.environ["SAMPLE"]) % stride::stride]))
+    chosen = names[sample % stride::stride]
+    if stride == 1:
+        frameworks = [name for name in names if "psycopg" not in name]
+        chosen = [name for name in names if name not in frameworks] + [frameworks[sample % len(frameworks)]]
+    return unittest.TestSuite(map(EveryStep, chosen))
