@@ -60,7 +60,7 @@ func TestA_block_sends_its_label(t *testing.T) {
 			b.Label("a b")
 			return nil
 		}), patient))
-		equal(t, preference, "assent-label=a%20b, assent-next")
+		equal(t, preference, "assent-label=a%20b, assent-next, assent-generated-id")
 	})
 }
 

@@ -236,7 +236,7 @@ func TestA_client_can_ask_for_combining_or_decline_it(t *testing.T) {
 	for want, set := range map[string][2]bool{"": {}, "assent-combine=true": {true}, "assent-combine=false": {false, true}} {
 		c.Combine, c.NoCombine = set[0], set[1]
 		must(put(c, "dc1/k", ""))
-		equal(t, preference, want)
+		equal(t, preference, strings.TrimPrefix(want+", assent-generated-id", ", "))
 	}
 }
 
