@@ -14,8 +14,8 @@ static struct effect *emit(struct coordinator *c, struct txn *t, enum record_kin
                            struct ballot b)
 {
     static const struct participants none = {0};
-    INVARIANT(A1, ballot_equal(b, t->promised));
-    INVARIANT(A4, t->state != TXN_FINISHED && txid_route(&t->head.txid) == 0);
+    INVARIANT(A1, ballot_equal(b, t->promised) || t->outcome.kind == OUTCOME_ABORTED);
+    INVARIANT(A4, t->state != TXN_FINISHED);
     struct blob *body =
         acceptor_record_encode(&t->head, t->promised, t->whole_abort, t->whole_ballot,
                                t->accepted == NULL ? &none : &t->participants, t->accepted);

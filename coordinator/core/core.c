@@ -184,6 +184,7 @@ uint64_t coordinator_jitter(struct coordinator *c, uint64_t us)
 
 struct coordinator *coordinator_new(const struct coordinator_config *config)
 {
+    INVARIANT(I16, config->lease_ms >= LEASE_MS_MIN);
     struct coordinator *c = xcalloc(1, sizeof *c);
     c->config = *config;
     c->config.participant = NULL;

@@ -250,6 +250,7 @@ void branch_settled(struct participant *p, struct branch *b)
 struct participant *participant_new(const struct participant_config *config,
                                     const struct resource *resource)
 {
+    INVARIANT(I16, config->lease_ms >= LEASE_MS_MIN);
     struct participant *p = xcalloc(1, sizeof *p);
     p->config = *config;
     p->f = (config->coordinators - 1) / 2;

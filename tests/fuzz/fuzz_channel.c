@@ -9,7 +9,6 @@
  *   6, 7  bare, into an open acceptor and an open connector
  *   8..11 laid (XOR) over the four flights of a handshake, where they may change nothing but the
  *         outcome: with any bit changed before it, no end opens
- *   12,13 as 2 and 3, in the first version of the wire format
  *
  * Random numbers come from a fixed seed, so that an input does the same in every run.
  *
@@ -23,7 +22,7 @@
 #include "lib/base/prng.h"
 #include "lib/wire/channel.h"
 
-#define MODES    14
+#define MODES    12
 #define FLIGHTS  4
 #define PREFACE  22
 #define DATA_MIN 2
@@ -69,12 +68,11 @@ static void require(bool holds, const char *what)
     }
 }
 
-static void ends_new(struct ends *e, uint8_t version)
+static void ends_new(struct ends *e)
 {
     noise_keypair_new(&e->connecting_key);
     noise_keypair_new(&e->accepting_key);
-    e->connecting =
-        channel_connect(cluster, &client, &e->connecting_key, e->accepting_key.public, version);
+    e->connecting = channel_connect(cluster, &client, &e->connecting_key, e->accepting_key.public);
     e->accepting = channel_accept(cluster, &node, &e->accepting_key);
 }
 
@@ -141,11 +139,11 @@ static void message(struct noise_handshake *hs, struct bytes payload, struct wri
     writer_free(&m);
 }
 
-static void as_hello(struct ends *e, uint8_t version, struct bytes hello, uint8_t cut)
+static void as_hello(struct ends *e, struct bytes hello, uint8_t cut)
 {
     struct noise_handshake hs;
     struct writer out = {0}, payload = {0};
-    uint8_t preface[PREFACE] = {'A', 'S', 'N', 'T', version, ROLE_CLIENT};
+    uint8_t preface[PREFACE] = {'A', 'S', 'N', 'T', CHANNEL_VERSION, ROLE_CLIENT};
     memcpy(preface + 6, cluster, sizeof cluster);
     noise_start(&hs, true, &e->connecting_key, e->accepting_key.public,
                 bytes_of(preface, sizeof preface));
@@ -216,17 +214,16 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     prng_seed(&prng, 1);
     int mode = data[0] % MODES;
-    uint8_t version = mode < 12 ? CHANNEL_VERSION : CHANNEL_VERSION_FIRST;
-    ends_new(&e, version);
+    ends_new(&e);
     uint8_t cut = data[1];
     struct bytes rest = bytes_of(data + DATA_MIN, size - DATA_MIN);
     if (mode < 2)
         feed(mode == 0 ? e.accepting : e.connecting, rest, cut);
-    else if ((mode < 4 || mode >= 12) && rest.len > CHANNEL_RECORD_BYTES_MAX - 128)
+    else if (mode < 4 && rest.len > CHANNEL_RECORD_BYTES_MAX - 128)
         ; /* no message is so long */
-    else if (mode == 2 || mode == 12)
-        as_hello(&e, version, rest, cut);
-    else if (mode == 3 || mode == 13)
+    else if (mode == 2)
+        as_hello(&e, rest, cut);
+    else if (mode == 3)
         as_greeting(&e, rest, cut);
     else if (mode >= 4 && mode < 8)
         into_open(&e, mode % 2 == 0, mode < 6, rest, cut);

@@ -28,32 +28,6 @@ static struct cluster *parse(const struct writer *text, char *why)
     return cluster_parse((const char *)text->data, text->len, "c.yaml", why, 512);
 }
 
-/* A client of an earlier version must get a map without the key `writes`. */
-static void fuzz_older(const struct cluster *c, struct bytes text)
-{
-    char why[512] = "";
-    struct map *m = cluster_map(c);
-    m->text = blob_new(text);
-    m->described = m->number = 2;
-    struct blob *encoded = map_encode(m, false);
-    struct blob *older = cluster_map_for_older(c, blob_bytes(encoded), 0);
-    require((older != NULL) == (cluster_setting_beyond(c, 0) != NULL),
-            "the wrong maps are rewritten");
-    map_free(m);
-    if (older != NULL) {
-        m = map_decode(blob_bytes(older));
-        require(m != NULL && !map_has_majority(m), "an older client cannot read the map");
-        struct cluster *seen =
-            cluster_parse((const char *)m->text->data, m->text->len, "c.yaml", why, sizeof why);
-        require(seen != NULL, why);
-        require(cluster_setting_beyond(seen, 0) == NULL, "an older client gets a new setting");
-        cluster_free(seen);
-        map_free(m);
-    }
-    blob_unref(encoded);
-    blob_unref(older);
-}
-
 /* A fuzzer cannot guess the checksum and the hash in front of a target's fields. */
 static void fuzz_target_fields(struct bytes fields)
 {
@@ -106,7 +80,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         cluster_text(back, &twice);
         require(bytes_equal(writer_view(&once), writer_view(&twice)), "a cluster changes");
         fuzz_target(c, writer_view(&once), bytes_of(data, size));
-        fuzz_older(c, writer_view(&once));
         cluster_free(back);
     }
     fuzz_target_fields(bytes_of(data, size));

@@ -1,4 +1,4 @@
-/* The readers of the texts that released versions wrote. */
+/* The readers of the texts in stored maps. */
 #include <stdlib.h>
 
 #include "lib/protocol/causes/stored_text.h"
@@ -10,12 +10,10 @@ static void read_all(struct bytes text)
     struct stored_suspension s;
     struct stored_loss loss;
     struct bytes subject;
-    released_connect_cause(text);
-    released_lacks_majority(text);
     stored_mentions(text, "p1");
     stored_review(text, &(uint32_t){0});
     stored_history_line(text, &subject);
-    if (subject.len > text.len || released_abort_cause(text).sqlstate[SQLSTATE_BYTES] != '\0')
+    if (subject.len > text.len)
         abort();
     if (stored_loss(text, &loss) && loss.prefix_len > sizeof loss.prefix)
         abort();
@@ -28,7 +26,6 @@ static void read_all(struct bytes text)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static const char *const valid[] = {
-        RELEASED_STATEMENT "2: " RELEASED_SQLSTATE "23505 in statement 1",
         STORED_LOSS_EXACT "2027-01-15T08:00:00.123Z" STORED_LOSS_TO "a%27",
         STORED_SUSPENSION "612f" STORED_MEMBERS "1,2," STORED_FOLLOWERS "3,",
         STORED_REVIEW "17.",

@@ -80,6 +80,7 @@ static const char *prepare_difference(const struct msg_prepare *a, const struct 
     SAME(time_left_ms);
     SAME(placement_hash);
     SAME(pin);
+    SAME(refuse);
     SAME(one_phase);
     SAME(has_standbys);
     SAME_BLOB(ops);
@@ -419,6 +420,12 @@ static const char *headless_difference(const struct msg *a, const struct msg *b)
         break;
     case MSG_STATUS:
         SAME(status.request);
+        SAME(status.options.figures);
+        SAME(status.options.links);
+        SAME(status.options.inspection);
+        SAME(status.options.refusal.at);
+        SAME(status.options.refusal.wait_ms);
+        SAME_BLOB(status.outdated);
         break;
     case MSG_STATUS_RESULT:
         SAME(status_result.request);

@@ -152,7 +152,8 @@ static void fill_prepare(struct prng *p, struct msg_prepare *c)
     c->ts = number(p);
     c->time_left_ms = number32(p);
     c->placement_hash = number(p);
-    c->pin = number32(p);
+    c->refuse = prng_below(p, 4) == 0;
+    c->pin = c->refuse ? 0 : number32(p) % UINT32_MAX;
     c->one_phase = c->participants.n == 1 && coin(p);
     c->has_standbys = !c->one_phase && coin(p);
     c->ops = blob(p);
@@ -388,10 +389,17 @@ static void fill_reads(struct prng *p, struct msg *m)
                                                   number32(p), text_or_null(p), blob_or_null(p)};
         break;
     case MSG_STATUS:
-        m->status.request = number(p);
+        m->status.request = number(p) & STATUS_REQUEST_MAX;
+        m->status.options =
+            (struct status_options){prng_below(p, 2),
+                                    prng_below(p, 2),
+                                    prng_below(p, 2),
+                                    {.at = (enum bottleneck_kind)prng_below(p, BOTTLENECK_KINDS),
+                                     .wait_ms = 100 * (uint32_t)prng_below(p, 256)}};
+        m->status.outdated = prng_below(p, 2) ? blob_new(bytes_of_text("assent-go")) : NULL;
         break;
     case MSG_STATUS_RESULT:
-        m->status_result.request = number(p);
+        m->status_result.request = number(p) & STATUS_REQUEST_MAX;
         m->status_result.text = coin(p) ? NULL : blob_new(bytes_of_text("led 3\nin_doubt 0\n"));
         break;
     case MSG_WATCH:

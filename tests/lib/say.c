@@ -200,7 +200,8 @@ static void say_fields(struct writer *out, const struct say_names *names, const 
         say_needs(out, names, m->commit.needs);
         break;
     case MSG_PREPARE:
-        say(out, " pin=%u%s", m->prepare.pin, m->prepare.one_phase ? " one-phase" : "");
+        say(out, " pin=%u%s%s", m->prepare.pin, m->prepare.refuse ? " refuse" : "",
+            m->prepare.one_phase ? " one-phase" : "");
         say(out, "%s", m->prepare.has_standbys ? " with-standbys" : "");
         break;
     case MSG_VOTE:

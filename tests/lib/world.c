@@ -49,6 +49,7 @@ struct fake_claim {
     void *owner;
     char key[32];
     bool held;
+    bool one_phase;
     bool only_looks; /* a read's that is not strong: it neither holds nor waits */
 };
 
@@ -75,6 +76,8 @@ struct world {
     bool cut[NODES];
     TAILQ_HEAD(, packet) packets;
     TAILQ_HEAD(, packet) held;
+    TAILQ_HEAD(, packet) renewals; /* The messages of leases, unless the script shows them. */
+    bool shows_leases;
     struct packet last; /* the last delivered, for `again` */
     struct tx_head txn[TXNS];
     bool txn_set[TXNS];
@@ -169,6 +172,8 @@ static enum claim_state fake_claim(void *arg, const struct tx_head *head,
     enum claim_state got = fake_take(arg, key[0] == '+' ? key + 1 : key, owner, key[0] == '+', out);
     if (got == CLAIM_REFUSED)
         *refusal = (struct refusal){.status = ASSENT_CONFLICT};
+    else
+        ((struct fake_claim *)(void *)*out)->one_phase = m->one_phase;
     return got;
 }
 
@@ -244,6 +249,27 @@ static struct claim *fake_restore(void *arg, const struct txid *txid, uint64_t p
                                                                                              : NULL;
 }
 
+/* A key has other replicas, and so needs a lease, unless its transaction has one participant. */
+static bool fake_shared(void *, const struct claim *claim)
+{
+    return !((const struct fake_claim *)(const void *)claim)->one_phase;
+}
+
+static bool fake_placed(void *, struct claim *, const struct participants *, uint32_t)
+{
+    return true;
+}
+
+static hlc_ts fake_begins(void *, const struct claim *)
+{
+    return 0;
+}
+
+static const struct followed *fake_followed(void *, const struct claim *)
+{
+    return NULL;
+}
+
 static void fake_decided(void *arg, struct claim *claim)
 {
     (void)arg;
@@ -302,6 +328,12 @@ static void trace_record(struct world *w, const struct record *r)
 
 /* ---- driving the cores ---- */
 
+static bool is_hidden(const struct world *w, const struct msg *m)
+{
+    return !w->shows_leases &&
+           (m->type == MSG_LEASE_ASK || m->type == MSG_LEASE || m->type == MSG_HEALTH);
+}
+
 static void send(struct world *w, int from, struct addr to, struct msg *m)
 {
     if (index_of(to.node) == from) /* no node has a connection to itself */
@@ -310,7 +342,10 @@ static void send(struct world *w, int from, struct addr to, struct msg *m)
     p->from = from;
     p->to = index_of(to.node);
     p->msg = msg_ref(m);
-    TAILQ_INSERT_TAIL(&w->packets, p, link);
+    if (is_hidden(w, m))
+        TAILQ_INSERT_TAIL(&w->renewals, p, link);
+    else
+        TAILQ_INSERT_TAIL(&w->packets, p, link);
 }
 
 static void packet_free(struct packet *p)
@@ -401,6 +436,13 @@ static const struct record *disk_find(const struct node *n, const struct txid *t
     return found;
 }
 
+static bool is_of_leases(const struct node *n, const struct effect *e)
+{
+    return e->kind == EFFECT_PERSIST &&
+           (e->record.kind == RECORD_LEASED ||
+            (e->record.kind == RECORD_CEILING && n->coordinator != NULL));
+}
+
 /* Completes the oldest storage job of a node; false if there is none. */
 static bool store_one(struct world *w, struct node *n)
 {
@@ -440,7 +482,7 @@ static bool store_one(struct world *w, struct node *n)
         if (effect->kind == EFFECT_PREPARE && effect->ops->data[effect->ops->len - 1] == '?')
             e.stored.status = ASSENT_SERVICE_FAILED;
         if (e.stored.status == ASSENT_OK) {
-            if (effect->record.kind >= RECORD_ACCEPT) {
+            if (effect->record.kind >= RECORD_ACCEPT && !is_of_leases(n, effect)) {
                 say(w->trace, "  %s * ", node_name(n->index, name));
                 trace_record(w, &effect->record);
             }
@@ -464,9 +506,11 @@ static void deliver(struct world *w, struct packet *p)
     bool arrives = p->to < 0 || (w->node[p->to].up && !w->cut[p->to]);
     if (p->from >= 0 && (w->cut[p->from] || !w->node[p->from].up))
         arrives = false;
-    say(w->trace, "  %s -> %s %s", node_name(p->from, from), node_name(p->to, to),
-        arrives ? "" : "(lost) ");
-    trace_msg(w, p->msg);
+    if (!is_hidden(w, p->msg)) {
+        say(w->trace, "  %s -> %s %s", node_name(p->from, from), node_name(p->to, to),
+            arrives ? "" : "(lost) ");
+        trace_msg(w, p->msg);
+    }
     if (p->to < 0 && p->msg->type == MSG_RESULT)
         hlc_merge(&w->client_clock, p->msg->result.commit_ts);
     if (p->to < 0 && p->msg->type == MSG_READ_RESULT)
@@ -500,12 +544,29 @@ static bool serve_one(struct world *w, struct node *n)
     return true;
 }
 
+/* Delivers a hidden message, or stores a record of leases that is next in its queue. */
+static bool renew_one(struct world *w)
+{
+    struct packet *p = TAILQ_FIRST(&w->renewals);
+    if (p != NULL) {
+        TAILQ_REMOVE(&w->renewals, p, link);
+        deliver(w, p);
+        packet_free(p);
+        return true;
+    }
+    for (struct node *n = w->node; n < w->node + NODES; n++)
+        if (!n->stalled && !TAILQ_EMPTY(&n->jobs) &&
+            is_of_leases(n, TAILQ_FIRST(&n->jobs)->effect) && store_one(w, n))
+            return true;
+    return false;
+}
+
 /* Everything that can happen without time passing. */
 static void settle(struct world *w)
 {
     for (int steps = 0; steps < SETTLE_STEPS; steps++) {
+        bool moved = renew_one(w);
         struct packet *p = TAILQ_FIRST(&w->packets);
-        bool moved = false;
         for (int i = 0; i < NODES && !moved; i++)
             moved = (!w->node[i].stalled && store_one(w, &w->node[i])) || serve_one(w, &w->node[i]);
         if (!moved && p == NULL)
@@ -549,6 +610,10 @@ static void participant_boot(struct world *w, struct node *n)
                                 .written = fake_written,
                                 .covers = fake_covers,
                                 .reads_of = fake_reads_of,
+                                .shared = fake_shared,
+                                .placed = fake_placed,
+                                .begins = fake_begins,
+                                .followed = fake_followed,
                                 .restore = fake_restore,
                                 .decided = fake_decided,
                                 .release = fake_release,
@@ -559,6 +624,7 @@ static void participant_boot(struct world *w, struct node *n)
                                         .in_doubt_timeout_ms = 1000,
                                         .retention_ms = w->retention_ms,
                                         .clock_ahead_ms = 5000,
+                                        .lease_ms = LEASE_MS_DEFAULT,
                                         .txid_skew_ms = w->retention_ms / 4,
                                         .seed = n->id};
     hlc_ts ceiling = 0, floor = 0;
@@ -568,7 +634,11 @@ static void participant_boot(struct world *w, struct node *n)
         config.coordinator[i] = id_of(i);
     if (n->index - COORDINATORS < w->coordinators)
         config.near_coordinator = id_of(n->index - COORDINATORS);
+    struct map *first = map_new(0);
+    first->number = EPOCH;
+    config.map = first;
     n->participant = participant_new(&config, &resource);
+    map_free(first);
     TAILQ_FOREACH (row, &n->disk, link) {
         const struct record *r = &row->record;
         if (r->kind == RECORD_CEILING)
@@ -577,7 +647,7 @@ static void participant_boot(struct world *w, struct node *n)
             floor = r->ts;
         if (r->kind >= RECORD_PREPARED && txid_ms(&r->txid) > newest)
             newest = txid_ms(&r->txid);
-        if (r->kind == RECORD_FORCED || r->kind == RECORD_MAP_CHOSEN ||
+        if (r->kind == RECORD_FORCED || r->kind == RECORD_LEASED || r->kind == RECORD_MAP_CHOSEN ||
             (r->kind == RECORD_PREPARED && disk_find(n, &r->txid) == NULL))
             participant_restore(n->participant, r);
     }
@@ -597,6 +667,7 @@ static void coordinator_boot(struct world *w, struct node *n)
                                         .retention_ms = w->retention_ms,
                                         .txid_skew_ms = w->retention_ms / 4,
                                         .clock_ahead_ms = 5000,
+                                        .lease_ms = LEASE_MS_DEFAULT,
                                         .seed = n->id};
     struct disk_row *row;
     for (int i = 0; i < w->coordinators; i++)
@@ -680,6 +751,7 @@ struct world *world_new(void)
     struct world *w = xcalloc(1, sizeof *w);
     TAILQ_INIT(&w->packets);
     TAILQ_INIT(&w->held);
+    TAILQ_INIT(&w->renewals);
     w->retention_ms = 3600000;
     for (int i = 0; i < NODES; i++) {
         w->node[i].index = i;
@@ -1054,7 +1126,7 @@ static void command_node(struct world *w, const char *what, int i)
     }
 }
 
-void world_command(struct world *w, const char *line, struct writer *trace)
+static void run_command(struct world *w, const char *line, struct writer *trace)
 {
     char copy[256], *save = NULL, *word[WORDS + 1] = {0};
     static const char *const node_commands[] = {"crash", "restart", "store",
@@ -1117,8 +1189,17 @@ void world_command(struct world *w, const char *line, struct writer *trace)
         command_wait(w, word);
     else if (strcmp(word[0], "retention") == 0)
         w->retention_ms = (uint32_t)strtoul(word[1], NULL, 10);
+    else if (strcmp(word[0], "leases") == 0)
+        w->shows_leases = strcmp(word[1], "shown") == 0;
     else if (strcmp(word[0], "states") == 0)
         command_states(w);
     else
         say(w->trace, "  unknown command\n");
+}
+
+void world_command(struct world *w, const char *line, struct writer *trace)
+{
+    run_command(w, line, trace);
+    while (renew_one(w))
+        ;
 }

@@ -236,8 +236,8 @@ static bool take_page(const struct results *page)
 static bool must_keep(node_id node)
 {
     const struct sim_config *c = &rig.config;
-    return c->lease_ms == 0 && !c->does[NEMESIS_CLOCK_RATE] && !c->does[NEMESIS_CLOCK_JUMP] &&
-           backups.pinned[node] != 0 &&
+    return chosen_stats(oracle_chosen(rig.oracle)).maps == 0 && !c->does[NEMESIS_CLOCK_RATE] &&
+           !c->does[NEMESIS_CLOCK_JUMP] && backups.pinned[node] != 0 &&
            backups.pinned[node] == backups.client.roster.node[node].incarnation &&
            (rig.sim.now_us - backups.began_us) / 1000 < PIN_MS_MAX;
 }

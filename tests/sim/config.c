@@ -71,8 +71,7 @@ static void draw_majority(struct sim_config *c, uint64_t seed)
     if (seed % SIM_MAJORITY_SEEDS != SIM_MAJORITY_SEED)
         return;
     prng_seed(p, seed ^ UINT64_C(0x3a10417e3a10417));
-    c->majority = true;
-    c->lease_ms = 1200;
+    c->majority = c->loses_replicas = true;
     c->participants = (int)between(p, 3, 5);
     c->duration_us += between(p, 2000000, 6000000);
     c->fault_every_us *= between(p, 1, 4);
@@ -88,22 +87,22 @@ static void draw_majority(struct sim_config *c, uint64_t seed)
 
 /* In some of the runs that replicate something; from a source of its own, so that the others stay
  * what they are without it. */
-static void draw_leases(struct sim_config *c, uint64_t seed)
+static void draw_losses(struct sim_config *c, uint64_t seed)
 {
     struct prng prng;
     prng_seed(&prng, seed ^ UINT64_C(0x1ea5e1ea5e1ea5e));
     if (c->workload.prefix[c->workload.prefixes - 1][0] == 'r' && !one_in(&prng, 3))
-        c->lease_ms = 1200;
-    if (c->lease_ms > 0 && one_in(&prng, 2)) /* who was dropped comes back under load */
+        c->loses_replicas = true;
+    if (c->loses_replicas && one_in(&prng, 2)) /* who was dropped comes back under load */
         c->duration_us += between(&prng, 12000000, 25000000);
 }
 
-/* In some of the runs with leases, and again from a source of its own. A change takes its time. */
+/* In some of the runs that lose replicas, and again from a source of its own. A change takes its time. */
 static void draw_orders(struct sim_config *c, uint64_t seed)
 {
     struct prng prng;
     prng_seed(&prng, seed ^ UINT64_C(0x04de404de404de4));
-    if (c->lease_ms == 0 || one_in(&prng, 3))
+    if (!c->loses_replicas || one_in(&prng, 3))
         return;
     c->order_every_us = between(&prng, 1500000, 6000000);
     if (c->duration_us < 12000000)
@@ -119,7 +118,7 @@ static void draw_spares(struct sim_config *c, uint64_t seed)
         c->spares = SIM_SPARES;
 }
 
-/* In some of the runs without orders, likewise; they have leases then. Half of them get orders of
+/* In some of the runs without orders, likewise; they then lose replicas. Half of them get orders of
  * their own, for other masters. */
 static void draw_masters(struct sim_config *c, uint64_t seed)
 {
@@ -128,7 +127,7 @@ static void draw_masters(struct sim_config *c, uint64_t seed)
     if (c->order_every_us > 0 || !one_in(&prng, 4))
         return;
     c->masters = (int)between(&prng, 2, SIM_MASTERS);
-    c->lease_ms = 1200;
+    c->loses_replicas = true;
     if (one_in(&prng, 2))
         return;
     c->first_masters = (int)between(&prng, 1, (uint64_t)c->participants - 1);
@@ -138,13 +137,13 @@ static void draw_masters(struct sim_config *c, uint64_t seed)
         c->duration_us += between(&prng, 6000000, 20000000);
 }
 
-/* In some of the runs with leases, from a source of its own. */
+/* In some of the runs that lose replicas, from a source of its own. */
 static void draw_followers_and_roll(struct sim_config *c, uint64_t seed)
 {
     struct prng prng;
     prng_seed(&prng, seed ^ UINT64_C(0xf0110f0110f0110));
-    c->followers = c->lease_ms > 0 && one_in(&prng, 2);
-    c->roll = c->lease_ms > 0 && one_in(&prng, c->followers ? 6 : 2);
+    c->followers = c->loses_replicas && one_in(&prng, 2);
+    c->roll = c->loses_replicas && one_in(&prng, c->followers ? 6 : 2);
 }
 
 /* In some of all runs, likewise. */
@@ -158,7 +157,7 @@ static void draw_backups(struct sim_config *c, uint64_t seed)
 /* Damage could erase the marks by which a restore is found. */
 static void draw_restores(struct sim_config *c, uint64_t seed)
 {
-    c->restores = c->lease_ms > 0 && seed % 3 == 0;
+    c->restores = c->loses_replicas && seed % 3 == 0;
     if (c->restores && c->does[NEMESIS_DAMAGE]) {
         c->does[NEMESIS_DAMAGE] = false;
         c->does[NEMESIS_KILL] = true;
@@ -202,7 +201,7 @@ void sim_config_draw(struct sim_config *c, uint64_t seed, int scale)
     c->all_long = seed % 2 == 1;
     c->places = seed % 7 == 3 ? 2 : 0;
     draw_majority(c, seed);
-    draw_leases(c, seed);
+    draw_losses(c, seed);
     draw_orders(c, seed);
     draw_spares(c, seed);
     draw_masters(c, seed);
@@ -241,7 +240,7 @@ void sim_config_late_follower(struct sim_config *c)
 {
     sim_config_calm(c);
     c->participants = 3;
-    c->lease_ms = LEASE_MS_DEFAULT;
+    c->loses_replicas = true;
     c->followers = c->stalls_followers = true;
     c->duration_us = 5000000;
     c->workload.clients = c->workload.prefixes = 1;
@@ -352,7 +351,7 @@ struct draft *draft_new(const struct sim_config *c)
                                .retention_ms = c->retention_ms,
                                .clock_ahead_ms = CLOCK_AHEAD_MS_DEFAULT,
                                .txid_skew_ms = c->txid_skew_ms,
-                               .lease_ms = c->lease_ms,
+                               .lease_ms = LEASE_MS_DEFAULT,
                                .datacenters = c->datacenters,
                                .datacenter = d->datacenter,
                                .node = d->node,
@@ -410,8 +409,8 @@ void sim_config_say(const struct sim_config *c, struct sim *sim)
     sim_say(sim, "%d coordinators, %d participants, %d datacenters, %d clients, %d prefixes",
             c->coordinators, c->participants, c->datacenters, c->workload.clients,
             c->workload.prefixes);
-    if (c->lease_ms > 0)
-        sim_say(sim, "replicas are dropped when they are silent");
+    if (c->loses_replicas)
+        sim_say(sim, "replicas stay away until they are dropped");
     if (c->order_every_us > 0)
         sim_say(sim, "another cluster file is ordered every %llu ms",
                 (unsigned long long)c->order_every_us / 1000);

@@ -40,7 +40,7 @@ struct sim_config {
     bool all_long;       /* values are stored as long ones are */
     uint32_t places;     /* As in struct coordinator_config. */
     uint32_t in_doubt_ms, retention_ms, txid_skew_ms;
-    uint32_t lease_ms;       /* 0: replicas are never dropped */
+    bool loses_replicas;     /* Replicas stay away for long enough to be dropped, and return. */
     uint64_t order_every_us; /* on average somebody orders a cluster file; 0: nobody does */
     int masters;             /* clients of a prefix with several masters, SIM_MASTERS at most */
     int first_masters;     /* so many participants are masters, and orders add others; 0: all are */

@@ -303,9 +303,7 @@ static void on_up(void *arg, const struct net_peer *peer)
 {
     struct machine *m = arg;
     struct event e = {.kind = EVENT_PEER_UP,
-                      .peer = {.node = peer->node,
-                               .incarnation = peer->incarnation,
-                               .understands = UNDERSTANDS_ALL}};
+                      .peer = {.node = peer->node, .incarnation = peer->incarnation}};
     if (peer->node != 0 && !m->dying)
         driver_step(&m->driver, &e);
 }
@@ -340,13 +338,9 @@ static void dial_peers(struct machine *m)
 {
     const struct cluster *cluster = m->end.cluster;
     const struct node_set dials = driver_dials(&m->driver, m->self->id);
-    bool all = cluster->lease_ms > 0 && !m->dials_few;
-    for (int i = 0; i < cluster->nodes; i++) {
-        const struct cluster_node *node = &cluster->node[i];
-        if (node_set_has(&dials, node->id) ||
-            (all && node->role == ROLE_PARTICIPANT && node->id > m->self->id))
-            net_dial(&m->end, node->id);
-    }
+    for (int i = 0; i < cluster->nodes; i++)
+        if (node_set_has(&dials, cluster->node[i].id))
+            net_dial(&m->end, cluster->node[i].id);
 }
 
 /* A map has brought another cluster file: not within the step that learnt it, as in the daemon. */

@@ -59,7 +59,6 @@ struct machine {
     bool roll_forced;      /* as in struct node_start */
     bool suspicious;       /* It hears conflicts as failures, which make participants suspects. */
     bool steady;           /* it never takes a coordinator that speaks for silent */
-    bool dials_few;        /* as the daemon does; else all participants dial each other */
     uint32_t sync_us;      /* about how long a sync takes */
     uint32_t apply_step;   /* as in struct storage_host */
     uint32_t places;       /* As in struct coordinator_config. */

@@ -203,7 +203,10 @@ static struct machine *some_clock(void)
 static void clock_rate(void)
 {
     struct machine *m = some_clock();
-    int32_t ppm = (int32_t)sim_between(&rig.sim, 1, rig.config.lease_ms > 0 ? LEASE_PPM : 100000);
+    const struct workload_config *w = &rig.config.workload;
+    /* A lease protects only replicated keys, so the others must be right with any clock. */
+    const bool needs_leases = rig.config.loses_replicas || w->prefix[w->prefixes - 1][0] == 'r';
+    int32_t ppm = (int32_t)sim_between(&rig.sim, 1, needs_leases ? LEASE_PPM : 100000);
     bool slow = sim_one_in(&rig.sim, 2);
     sim_fault(&rig.sim, slow ? SIM_CLOCK_SLOW : SIM_CLOCK_FAST);
     machine_set_rate(m, slow ? -ppm : ppm);
@@ -740,7 +743,7 @@ void nemesis_start(void)
     rig_after(&nemesis.watch, 0, on_watch, NULL);
     if (rig.config.fault_every_us > 0)
         rig_after(&nemesis.next, 500000, on_next, NULL);
-    if (rig.config.fault_every_us > 0 && rig.config.lease_ms > 0)
+    if (rig.config.fault_every_us > 0 && rig.config.loses_replicas)
         rig_after(&nemesis.loss, 500000, on_loss, NULL);
 }
 

@@ -327,7 +327,7 @@ static void run_all(unsigned recent, struct run_result *result)
     if (!rig_await(FINAL_US, idle))
         sim_fail(&rig.sim, "I9", "the final reads do not end");
     ask_again();
-    if (!rig.sim.failed && rig.config.lease_ms > 0)
+    if (!rig.sim.failed)
         compare_replicas();
     if (!rig.sim.failed)
         workload_check(run.workload);

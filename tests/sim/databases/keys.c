@@ -175,8 +175,8 @@ static void describe_cluster(void)
 {
     ids.placement[0] = (struct placement){.prefix = bytes_of_text("_txn/"), .parent = -1};
     ids.placement[1] = (struct placement){.prefix = bytes_of_text("data/"), .parent = -1};
-    ids.cluster = (struct cluster){
-        .lease_ms = bed.layout.lease_ms, .placements = 2, .placement = ids.placement};
+    ids.cluster =
+        (struct cluster){.lease_ms = LEASE_MS_DEFAULT, .placements = 2, .placement = ids.placement};
 }
 
 void keys_age(void)

@@ -97,7 +97,6 @@ static void begin(void)
                                                on_step};
     struct layout layout = {.retention_ms = has(OUTLASTS) ? 10000 : 40000,
                             .txid_skew_ms = 1000,
-                            .lease_ms = has(ONE_OWNER) ? 0 : 1200,
                             .coordinators = has(FLAKY) ? 1 : COORDINATORS,
                             .seat = {FIRST_OWNER}};
     layout.flavour[SHOP] = (enum server_flavour)below(2);

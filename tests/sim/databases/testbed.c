@@ -63,8 +63,7 @@ struct blob *testbed_file(void)
     struct draft *d = draft_new(&(struct sim_config){.datacenters = COORDINATORS,
                                                      .in_doubt_ms = 1000,
                                                      .retention_ms = bed.layout.retention_ms,
-                                                     .txid_skew_ms = bed.layout.txid_skew_ms,
-                                                     .lease_ms = bed.layout.lease_ms});
+                                                     .txid_skew_ms = bed.layout.txid_skew_ms});
     d->placement[d->file.placements++] =
         (struct placement){.prefix = bytes_of_text(""), .replicas = 1, .replica = {LAST_NODE}};
     for (node_id id = 1; id <= LAST_NODE; id++)
@@ -152,7 +151,7 @@ void testbed_open(const struct layout *layout, const struct testbed_hooks *hooks
         struct machine *m = rig_add_machine(&bed.spare[id]);
         bed.process[id] = (struct process){m, &bed.server[side], .id = id, .side = side};
         m->watch = (struct machine_watch){0};
-        m->steady = m->dials_few = true;
+        m->steady = true;
         m->in_memory = in_memory;
         m->extend_role = m->self->database.dialect != SQL_NONE ? add_adapter : NULL;
         if (id >= FIRST_OWNER && id != LAST_NODE)

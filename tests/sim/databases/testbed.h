@@ -21,7 +21,7 @@ enum side { SHOP, LEDGER, SIDES };
 struct layout {
     enum server_flavour flavour[SIDES];
     uint32_t connections[SIDES]; /* With 0, the default applies. */
-    uint32_t retention_ms, txid_skew_ms, lease_ms;
+    uint32_t retention_ms, txid_skew_ms;
     node_id coordinators, replaced; /* The second is a coordinator that has a new key, or 0. */
     node_id seat[SEATS];            /* The ledger's first participant, and its standbys or zeros. */
 };

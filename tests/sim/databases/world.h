@@ -46,7 +46,7 @@ enum feature {
     HIDES = 1 << 23, /* The sabotage hits a part whose owner is lost, so no participant sees it. */
     PROMOTES = 1 << 24, /* The ledger's synchronous replica takes its place, which is harmless. */
     AGES = 1 << 25,     /* Some payments are a minute older, so the rows of generated ids expire. */
-    /* These seeds have no leases. No process is paused or loses its disk. */
+    /* In these seeds no process is paused or loses its disk, so each database keeps its owner. */
     ONE_OWNER = FLAKY | POINTS,
 };
 

@@ -367,8 +367,7 @@ static void start_cluster(const struct trial *t)
                                   .seat = {FIRST_OWNER, t->shape == takeover ? FIRST_OWNER + 1 : 0},
                                   .connections = {AMPLE, t->limits.connections},
                                   .txid_skew_ms = 5000, /* No COMMIT waits in a queue for longer. */
-                                  .retention_ms = 20000,
-                                  .lease_ms = 1200};
+                                  .retention_ms = 20000};
     testbed_open(&layout, &peak_hooks, true);
     rig.net.jitter_us = 2300;
     for (enum side side = 0; side < SIDES; side++) {

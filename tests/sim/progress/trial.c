@@ -361,7 +361,7 @@ static void begin(struct world *w)
                                 .in_doubt_ms = IN_DOUBT_TIMEOUT_MS,
                                 .retention_ms = RETENTION_MS_DEFAULT,
                                 .txid_skew_ms = TXID_SKEW_MS_DEFAULT,
-                                .lease_ms = LEASE_MS_DEFAULT,
+                                .loses_replicas = true,
                                 .workload = {.clients = t->datacenters, .prefixes = 1}};
     snprintf(config.workload.prefix[0], sizeof config.workload.prefix[0], "%c%d/",
              t->majority ? 'q' : 'r', t->datacenters);

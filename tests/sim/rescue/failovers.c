@@ -293,7 +293,7 @@ static void begin(uint64_t seed, FILE *out)
                                      .in_doubt_ms = 500,
                                      .txid_skew_ms = 60000,
                                      .retention_ms = 3600000,
-                                     .lease_ms = 1200,
+                                     .loses_replicas = true,
                                      .followers = true};
     rig.config.workload.clients = 1;
     rig.config.workload.prefixes = PREFIXES;

@@ -394,7 +394,7 @@ static void draw(struct disaster *d)
                              .datacenters = 3,
                              .txid_skew_ms = 60000,
                              .retention_ms = 3600000,
-                             .lease_ms = 1200};
+                             .loses_replicas = true};
     c->in_doubt_ms = (uint32_t)sim_between(&rig.sim, 200, 1500);
     c->sync_us = (uint32_t)sim_between(&rig.sim, 50, 5000);
     c->fault_every_us = sim_one_in(&rig.sim, 5) ? 0 : sim_between(&rig.sim, 200000, 2000000);

@@ -64,10 +64,8 @@ static void world_begin(struct world *w)
     rig_open(sim_config_parse(layout_text(&w->layout)));
     rig.net.coded = true;
     rig_set_latencies(ONE_WAY_US, ONE_WAY_US);
-    for (struct machine *m = rig.machine; m < rig.machine + rig.machines; m++) {
+    for (struct machine *m = rig.machine; m < rig.machine + rig.machines; m++)
         m->watch = (struct machine_watch){.arg = w, .sent = on_sent, .durable = on_durable};
-        m->dials_few = true;
-    }
     rig_start_machines();
     rig_add_client(&w->client, 0);
     client_start(&w->client);

@@ -95,8 +95,7 @@ static void halt(void *arg, const char *why)
 
 static void tell_of(struct guest *g, enum event_kind kind, const struct peer *peer)
 {
-    struct event e = {.kind = kind,
-                      .peer = {peer->node, peer->incarnation, .understands = peer->understands}};
+    struct event e = {.kind = kind, .peer = {peer->node, peer->incarnation}};
     if (peer->node != 0)
         driver_step(&g->driver, &e);
 }
@@ -166,7 +165,7 @@ static void guest_start(struct guest *g, const struct cluster *cluster,
                                                .incarnation = start.incarnation,
                                                .epoch = cluster->epoch,
                                                .set_hash = cluster->set_hash,
-                                               .understands = UNDERSTANDS_ALL}};
+                                               .protocol = PROTOCOL_NUMBER}};
     memcpy(config.self.name, self->name, sizeof config.self.name);
     uv_update_time(uv_default_loop());
     g->transport =

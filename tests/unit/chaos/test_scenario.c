@@ -235,7 +235,6 @@ static const struct {
     {15, "  - {kind: drain, at: 3s}", 15, "it needs the key application"},
     {10, "limits: {failed: 0}", 10, "limits apply to an application"},
     {10, "application: {run: x, check: y}", 10, "an application needs databases"},
-    {10, "progress: 5s", 10, "the progress check needs leases"},
     {16, "  - 7", 16, "docs/reference/chaos-scenarios.md shows the form"},
     {18, "  kinds: [pause, lost]", 17, "\"lost\" never ends"},
     {18, "  kinds: []", 17, "it has no kinds"},
@@ -286,7 +285,7 @@ static void a_cluster_of_one_datacenter_needs_no_matrix_and_has_no_partitions(vo
 }
 
 /* Those that were written before clusters could change have no lease. */
-static void only_a_cluster_with_a_lease_and_a_participant_to_lose_is_changed(void **state)
+static void only_a_cluster_with_a_participant_to_lose_is_changed(void **state)
 {
     struct fixture *f = *state;
     const uint32_t changes =
@@ -299,7 +298,7 @@ static void only_a_cluster_with_a_lease_and_a_participant_to_lose_is_changed(voi
         int participants;
         const char *lease;
         bool changes;
-    } cases[] = {{2, ", lease: 1s", true}, {2, "", false}, {1, ", lease: 1s", false}};
+    } cases[] = {{2, ", lease: 1s", true}, {2, "", true}, {1, ", lease: 1s", false}};
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         char text[512];
         snprintf(text, sizeof text, form, cases[i].participants, cases[i].lease, "all");
@@ -310,7 +309,7 @@ static void only_a_cluster_with_a_lease_and_a_participant_to_lose_is_changed(voi
         snprintf(text, sizeof text, form, cases[i].participants, cases[i].lease, "move");
         assert_int_equal(load(f, text, NULL), cases[i].changes);
         if (!cases[i].changes)
-            assert_contains(f->why, ":7: \"move\" changes the cluster: that needs a lease");
+            assert_contains(f->why, ":7: \"move\" changes the cluster: that needs at least 2");
     }
 }
 
@@ -727,8 +726,8 @@ int main(void)
                                         teardown),
         cmocka_unit_test_setup_teardown(a_row_of_many_fields_is_refused, setup, teardown),
         cmocka_unit_test_setup_teardown(the_same_seed_gives_the_same_faults, setup, teardown),
-        cmocka_unit_test_setup_teardown(
-            only_a_cluster_with_a_lease_and_a_participant_to_lose_is_changed, setup, teardown),
+        cmocka_unit_test_setup_teardown(only_a_cluster_with_a_participant_to_lose_is_changed, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(
             so_many_new_nodes_come_at_most_and_half_of_the_orders_are_disturbed, setup, teardown),
         cmocka_unit_test_setup_teardown(every_mistake_about_an_application_is_told_with_its_line,

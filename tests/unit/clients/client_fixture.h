@@ -126,12 +126,19 @@ static void message(void *arg, const struct peer *peer, struct msg *m)
     }
     if (m->type == MSG_READ)
         f->reads++;
-    if (m->type == MSG_STATUS && (m->status.request & FIGURES_WANTED) != 0)
+    if (m->type == MSG_STATUS && m->status.options.figures)
         f->surveys++;
     fake_answer answer = f->answer;
     uv_cond_broadcast(&f->changed);
     uv_mutex_unlock(&f->mutex);
-    answer(at, peer, m);
+    if (m->type == MSG_MAP_ORDER && m->map_order.text == NULL) { /* The history has no loss. */
+        struct msg *r = msg_new(MSG_MAP_ORDERED, NULL);
+        r->map_ordered = (struct msg_map_ordered){.request = m->map_order.request, .number = 1};
+        transport_send(at->transport, (struct addr){0, peer->conn}, r);
+        msg_unref(r);
+    } else if (m->type != MSG_CONTEXT) {
+        answer(at, peer, m);
+    }
 }
 
 static void reply(struct fake *at, const struct peer *peer, struct msg *m)
@@ -251,7 +258,7 @@ static void fake_start(struct fake *fake)
                  .incarnation = ++fake->incarnation,
                  .epoch = f->cluster->epoch,
                  .set_hash = f->cluster->set_hash,
-                 .understands = UNDERSTANDS_ALL & ~UNDERSTANDS_ACTIVITY},
+                 .protocol = PROTOCOL_NUMBER},
         .wall_ms = fake_wall_ms,
     };
     snprintf(config.self.name, sizeof config.self.name, "%s", fake->name);

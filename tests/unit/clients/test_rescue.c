@@ -258,12 +258,12 @@ static void a_rescue_replaces_a_majority_and_does_no_more(void **state)
 }
 
 /* ASSENT_NOT_SENT: the node takes it. */
-static assent_status offer(const struct map *m, const struct map *now, bool leases, bool majority)
+static assent_status offer(const struct map *m, const struct map *now, bool majority)
 {
     struct event ev = {.msg = msg_new(MSG_RESCUE, NULL)};
     effects_free(&effects);
     ev.msg->doubt_ask.body = m == NULL ? NULL : map_encode(m, true);
-    struct map *taken = inquest_rescue(&ev, now, leases, majority, &effects);
+    struct map *taken = inquest_rescue(&ev, now, majority, &effects);
     assert_int_equal(taken != NULL, answer().status == ASSENT_NOT_SENT);
     map_free(taken);
     msg_unref(ev.msg);
@@ -275,12 +275,11 @@ static void a_node_takes_one_rescue_and_none_beside_a_majority(void **state)
     struct map *first = map_new(0), *m = rescue(1, 2, "p1, p2", 1000),
                *other = rescue(1, 2, "p1, p2", 1001);
     (void)state;
-    assert_int_equal(offer(m, first, true, false), ASSENT_NOT_SENT);
-    assert_int_equal(offer(m, first, true, true), ASSENT_INVALID);
-    assert_int_equal(offer(m, first, false, false), ASSENT_CONFIG);
-    assert_int_equal(offer(NULL, first, true, false), ASSENT_MALFORMED);
-    assert_int_equal(offer(m, m, true, true), ASSENT_OK);
-    assert_int_equal(offer(other, m, true, false), ASSENT_MAP_CHANGED);
+    assert_int_equal(offer(m, first, false), ASSENT_NOT_SENT);
+    assert_int_equal(offer(m, first, true), ASSENT_INVALID);
+    assert_int_equal(offer(NULL, first, false), ASSENT_MALFORMED);
+    assert_int_equal(offer(m, m, true), ASSENT_OK);
+    assert_int_equal(offer(other, m, false), ASSENT_MAP_CHANGED);
     map_free(first);
     map_free(m);
     map_free(other);

@@ -15,7 +15,6 @@
 #include "coordinator/core/core.h"
 #include "lib/protocol/sql/applied.h"
 #include "coordinator/core/record.h"
-#include "lib/protocol/causes/stored_text.h"
 #include "lib/protocol/sql/candidate.h"
 #include "lib/protocol/sql/unconfirmed.h"
 #include "lib/wire/ops_codec.h"
@@ -36,7 +35,7 @@ static struct {
     uint64_t now_us;
     uint64_t back_ms; /* by how much the wall clock was set back */
     struct node_set databases;
-    uint32_t places, lease_ms;
+    uint32_t places;
     const struct map *map;
 } r;
 
@@ -142,8 +141,7 @@ static void create(int coordinators)
                                         .decode = ops_decode,
                                         .free_ops = ops_free,
                                         .places = r.places,
-                                        .lease_ms = r.lease_ms,
-                                        .awaits_first_maps = true,
+                                        .lease_ms = LEASE_MS_DEFAULT,
                                         .txid_skew_ms = 300000,
                                         .clock_ahead_ms = 5000,
                                         .seed = 1};
@@ -155,7 +153,7 @@ static void create(int coordinators)
     config.map = r.map;
     r.map = NULL;
     r.databases = (struct node_set){0};
-    r.places = r.lease_ms = 0;
+    r.places = 0;
     r.c = coordinator_new(&config);
     effects_init(&r.effects);
     r.now_us = SECOND;
@@ -239,9 +237,12 @@ static assent_status answered(void)
     return sent(MSG_RESULT, 0)->result.status;
 }
 
+/* The coordinators exchange their health reports all the time. */
 static void nothing(void)
 {
-    assert_true(TAILQ_EMPTY(&r.effects));
+    const struct effect *e;
+    TAILQ_FOREACH (e, &r.effects, link)
+        assert_true(e->kind == EFFECT_SEND && e->msg->type == MSG_HEALTH);
 }
 
 struct look {
@@ -906,7 +907,7 @@ static void who_asks_about_what_was_never_seen_is_told_so(void **state)
     struct txid t = id(1), u = id(2), alone = routed(P1);
     for (int i = 0; i < 2; i++) { /* the second time it is known, as what was asked about */
         ask_to_the_end(&t);
-        assert_string_equal(detail(), RELEASED_NEVER_SEEN);
+        assert_string_equal(detail(), "no node had ever seen it");
         assert_int_equal(sent(MSG_RESULT, 0)->result.cause.kind, ABORT_NEVER_SEEN);
         clear();
     }
@@ -916,7 +917,7 @@ static void who_asks_about_what_was_never_seen_is_told_so(void **state)
     clear();
     receive(0, outcome_msg(&alone, 0, 1000));
     receive(P1, result_msg(&alone, 0, ASSENT_RECOVERED));
-    assert_string_equal(detail(), RELEASED_NEVER_SEEN);
+    assert_string_equal(detail(), "no node had ever seen it");
 }
 
 static void an_abort_without_a_reason_is_never_told_as_ok(void **state)
@@ -1000,9 +1001,7 @@ static void a_backlog_delays_repeated_questions_until_it_is_gone(void **state)
     begin(3);
     const uint64_t began_ms = wall_ms();
     struct txid t = id(1), u = id(2), v = id(3);
-    step(
-        &(struct event){.kind = EVENT_PEER_UP,
-                        .peer = {.node = P1, .incarnation = 3, .understands = UNDERSTANDS_HEALTH}});
+    step(&(struct event){.kind = EVENT_PEER_UP, .peer = {.node = P1, .incarnation = 3}});
     lead_many(10000);
     receive(0, commit_msg(&t, &two));
     receive(P1, vote_msg(&t, SELF, &two, prepared(1000)));
@@ -1064,13 +1063,13 @@ static void a_refused_commit_with_a_branch_is_led_to_an_abort(void **state)
                                                .value = bytes_of(u.b, TXID_BYTES)},
                                   1);
     receive(0, commit_msg(&t, &two));
-    const uint32_t of_keys = sent(MSG_PREPARE, P1)->prepare.pin,
-                   of_branch = sent(MSG_PREPARE, P2)->prepare.pin;
+    assert_false(sent(MSG_PREPARE, P1)->prepare.refuse);
     clear();
     receive(0, m);
     wait_us(SECOND * 9 / 10);
-    assert_int_not_equal(sent(MSG_PREPARE, P1)->prepare.pin, of_keys);
-    assert_int_equal(sent(MSG_PREPARE, P2)->prepare.pin, of_branch);
+    assert_true(sent(MSG_PREPARE, P1)->prepare.refuse);
+    assert_false(sent(MSG_PREPARE, P2)->prepare.refuse);
+    /* A participant with protocol 6 gives this reason. */
     receive(P1, vote_msg(&u, SELF, &two, (struct vote){VOTE_ABORTED, 0, ASSENT_RESTARTED}));
     assert_int_equal(answered(), ASSENT_OVERLOADED);
     assert_int_equal(sent_n(MSG_DECIDE, P2), 1);
@@ -1095,16 +1094,6 @@ static void a_home_that_is_silent_is_not_asked_whether_it_leads(void **state)
     m->inquire.participants = two;
     receive(P1, m);
     assert_int_equal(sent_n(MSG_OUTCOME, 2), 1);
-}
-
-/* Version 1 of the wire format knows one number for all transactions, and drops others. */
-static void without_leases_a_question_for_an_outcome_keeps_its_epoch(void **state)
-{
-    (void)state;
-    begin(3);
-    struct txid t = id(1);
-    receive(0, outcome_msg(&t, SELF, 1000));
-    assert_int_equal(sent(MSG_PROMISE_ASK, 2)->head.epoch, 1);
 }
 
 static void only_coordinators_answer_who_leads_promise_and_accept(void **state)
@@ -1444,13 +1433,11 @@ static void a_removed_participants_part_outlasts_a_forget_until_it_is_audited(vo
 {
     (void)state;
     const struct txid t = id(1);
-    r.lease_ms = 1000;
     node_set_add(&r.databases, P1);
     create(3);
     restore_part_of_removed_participant(&t);
     start(3);
-    step(&(struct event){.kind = EVENT_PEER_UP,
-                         .peer = {.node = P1, .incarnation = 3, .understands = UNDERSTANDS_ORDER}});
+    step(&(struct event){.kind = EVENT_PEER_UP, .peer = {.node = P1, .incarnation = 3}});
     receive(2, forget_of(&t, committed(1000)));
     wait_us(SECOND);
     assert_string_equal(state_of(&t), "DECIDED");
@@ -1770,7 +1757,6 @@ static void begin_new_cluster(void)
 {
     struct map *first = map_with_majority(1, false);
     r.map = first;
-    r.lease_ms = 1200;
     begin(3);
     map_free(first);
 }
@@ -1830,29 +1816,18 @@ static void the_wait_for_the_first_maps_is_limited(void **state)
     assert_int_equal(wait_before_leading(60000), 2 * SECOND);
 }
 
-static void ask_whether_applied(uint32_t p2_understands)
-{
-    struct event up = {.kind = EVENT_PEER_UP,
-                       .peer = {.node = P2, .incarnation = 3, .understands = p2_understands}};
-    step(&up);
-    clear();
-    receive(P1, applied_msg(&(struct applied){APPLIED_ASK_EARLY, {{1}}, P1, P2}));
-}
-
-static void a_commit_does_not_wait_for_a_released_participant(void **state)
+static void a_question_about_a_commit_goes_to_the_awaited_participant(void **state)
 {
     (void)state;
     begin(3);
-    ask_whether_applied(UNDERSTANDS_ALL);
+    receive(P1, applied_msg(&(struct applied){APPLIED_ASK_EARLY, {{1}}, P1, P2}));
     assert_true(sent_n(MSG_APPLIED, P2) == 1 && sent_n(MSG_APPLIED, P1) == 0);
-    ask_whether_applied(UNDERSTANDS_ALL & ~UNDERSTANDS_ORDER);
-    assert_true(sent_n(MSG_APPLIED, P2) == 0 && sent_n(MSG_APPLIED, P1) == 1);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(a_commit_does_not_wait_for_a_released_participant),
+        TEST(a_question_about_a_commit_goes_to_the_awaited_participant),
         TEST(a_client_with_a_newer_map_is_told_to_retry_a_misplaced_commit),
         TEST(a_commit_of_what_cannot_be_led_is_refused_with_its_reason),
         TEST(without_a_quorum_nothing_is_sent_that_needs_one),
@@ -1884,7 +1859,6 @@ int main(void)
         TEST(a_queued_commit_is_led_once_and_only_if_it_is_still_undecided),
         TEST(a_refused_commit_with_a_branch_is_led_to_an_abort),
         TEST(a_home_that_is_silent_is_not_asked_whether_it_leads),
-        TEST(without_leases_a_question_for_an_outcome_keeps_its_epoch),
         TEST(only_coordinators_answer_who_leads_promise_and_accept),
         TEST(no_outcome_and_forgotten_are_no_decisions_for_a_coordinator),
         TEST(two_outcomes_of_a_transaction_stop_the_process),

@@ -423,7 +423,7 @@ static void who_never_asked_for_a_lease_is_not_dropped(void **state)
     assert_int_equal(coordinator_map(r.c)->number, 1);
     order("bc", 0);
     assert_int_equal(r.told.status, ASSENT_CONFIG);
-    assert_non_null(strstr(r.detail, "start p2 first"));
+    assert_non_null(strstr(r.detail, "start or upgrade p2 first"));
     r.speaks[P2] = true;
     pass(1000000);
     r.speaks[P2] = false;
@@ -558,32 +558,6 @@ static void a_new_replica_is_filled_before_the_old_one_goes(void **state)
     pass(20000000);
     assert_int_equal(state_of(0), REPLICA_OUT);
     assert_int_equal(away(), 0); /* it has left */
-}
-
-static void meet(node_id node, uint32_t understands)
-{
-    struct event e = {.kind = EVENT_PEER_UP,
-                      .peer = {.node = node, .incarnation = 1, .understands = understands}};
-    step(&e);
-}
-
-static void an_order_names_the_nodes_that_must_be_upgraded_first(void **state)
-{
-    (void)state;
-    start(REPLICA_FULL);
-    pass(1000000);
-    meet(P1, 0);
-    meet(P2, 0);
-    meet(P3, 0); /* the cluster file has it no more */
-    order("bc", 0);
-    assert_int_equal(r.told.status, ASSENT_CONFIG);
-    assert_non_null(strstr(r.detail, "upgrade p1 and p2 first"));
-    meet(P2, UNDERSTANDS_MAPS | 1u << 31);
-    order("bc", 0);
-    assert_non_null(strstr(r.detail, "upgrade p1 first"));
-    meet(P1, UNDERSTANDS_MAPS);
-    order("bc", 0);
-    assert_int_equal(r.told.status, ASSENT_OK);
 }
 
 static void an_order_by_somebody_who_compared_with_an_older_file_is_refused(void **state)
@@ -725,7 +699,6 @@ int main(void)
                                   end),
         cmocka_unit_test_teardown(every_map_has_the_changes_before_it, end),
         cmocka_unit_test_teardown(a_new_replica_is_filled_before_the_old_one_goes, end),
-        cmocka_unit_test_teardown(an_order_names_the_nodes_that_must_be_upgraded_first, end),
         cmocka_unit_test_teardown(an_order_by_somebody_who_compared_with_an_older_file_is_refused,
                                   end),
     };

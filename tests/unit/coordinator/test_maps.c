@@ -726,15 +726,29 @@ static void a_map_that_closed_everybody_speaks_for_all_before_it(void **state)
     assert_true(outcome_expired(&must_send(MSG_DECIDE)->decide.outcome));
 }
 
+static void reports_unheard(node_id coordinator, node_id node)
+{
+    struct node_set unheard = {};
+    struct msg *m = msg_new(MSG_HEALTH, NULL);
+    node_set_add(&unheard, node);
+    m->health.sent_us = m->health.echo_us = SECOND + r.passed_ms * 1000;
+    m->health.unheard = node_set_list(&unheard);
+    receive(coordinator, m);
+}
+
 /* Time passes until the coordinator asks for promises for a map without P1, which is silent. */
 static struct map_ask wait_for_ask(void)
 {
     struct map_ask a;
     ask_for_lease(P1);
+    r.passed_ms += r.lease_ms;
     while (sent(MSG_MAP_ASK) == NULL) {
         r.passed_ms += 100;
         assert_true(r.passed_ms < 60000);
-        ask_for_lease(P2);
+        for (node_id other = 2; other <= 3 && sent(MSG_MAP_ASK) == NULL; other++)
+            reports_unheard(other, P1);
+        if (sent(MSG_MAP_ASK) == NULL)
+            ask_for_lease(P2);
     }
     assert_true(map_ask_decode(blob_bytes(sent(MSG_MAP_ASK)->map.body), &a));
     return a;
@@ -1048,8 +1062,7 @@ static bool is_heard_after_reports(bool echoes)
 
 static void a_coordinator_that_only_sends_is_not_heard(void **state)
 {
-    struct event up = {.kind = EVENT_PEER_UP,
-                       .peer = {.node = 2, .incarnation = 1, .understands = UNDERSTANDS_ALL}};
+    struct event up = {.kind = EVENT_PEER_UP, .peer = {.node = 2, .incarnation = 1}};
     (void)state;
     start();
     step(&up);

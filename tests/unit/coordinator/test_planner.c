@@ -344,30 +344,6 @@ static void an_edited_file_has_no_target(void **state)
     }
 }
 
-static void a_released_command_may_change_only_the_clients(void **state)
-{
-    struct step_cache planning = {0};
-    (void)state;
-    begin(LONE(8));
-    want("cccpppp-", LONE(7));
-    take_step();
-    struct blob *moves = file_of("cccppppp", "a", LONE(6)),
-                *renames = file_of("cccppppp", "b", LONE(7));
-    assert_null(planning_adapt(&planning, view(), moves));
-    struct blob *adapted = planning_adapt(&planning, view(), renames);
-    activate(adapted);
-    complete_all();
-    assert_step(STEP_ACTIVATE, STEP_LAST);
-    assert_active("cccpppp-", "b", LONE(7));
-    struct blob *saved = planning_adapt(&planning, view(), adapted);
-    assert_false(target_is_unfinished(blob_bytes(saved)));
-    blob_unref(saved);
-    blob_unref(adapted);
-    blob_unref(moves);
-    blob_unref(renames);
-    planning_free(&planning);
-}
-
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_teardown(name, teardown)
@@ -381,7 +357,6 @@ int main(void)
         TEST(consent_to_a_loss_ends_when_the_replica_returns),
         TEST(a_prefix_without_its_majority_changes_members_at_all_replicas),
         TEST(an_edited_file_has_no_target),
-        TEST(a_released_command_may_change_only_the_clients),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

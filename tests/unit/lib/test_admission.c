@@ -9,7 +9,6 @@
 #include <cmocka.h>
 
 #include "lib/network/admission.h"
-#include "lib/protocol/causes/stored_text.h"
 
 static struct cluster_node nodes[] = {
     {.id = 1, .name = "a0", .role = ROLE_COORDINATOR, .key = {{1}}, .keys = 1},
@@ -18,21 +17,20 @@ static struct cluster_node nodes[] = {
 static struct cluster_client clients[] = {{.name = "alice", .key = {{9}}, .keys = 1}};
 static struct cluster cluster = {
     .epoch = 3, .set_hash = 10, .nodes = 2, .node = nodes, .clients = 1, .client = clients};
-static const struct hello a0 = {ROLE_COORDINATOR, 1, 1, 3, 10, "a0", 0};
-static const struct hello p1 = {ROLE_PARTICIPANT, 2, 1, 3, 10, "p1", 0};
-static const struct hello alice = {ROLE_CLIENT, 0, 0, 3, 10, "alice", 0};
+static const struct hello a0 = {ROLE_COORDINATOR, 1, 1, 3, 10, "a0", PROTOCOL_NUMBER, false};
+static const struct hello p1 = {ROLE_PARTICIPANT, 2, 1, 3, 10, "p1", PROTOCOL_NUMBER, false};
+static const struct hello alice = {ROLE_CLIENT, 0, 0, 3, 10, "alice", PROTOCOL_NUMBER, false};
 
 static char why[512];
+static enum connect_cause cause;
 
 /* The key is 32 bytes that begin with `key`. */
 static bool admitted(const struct hello *self, struct hello peer, uint8_t key)
 {
     uint8_t whole[NOISE_KEY_BYTES] = {key};
     why[0] = '\0';
-    bool disowns;
-    const bool admits = admission_check(&cluster, self, &peer, whole, why, sizeof why, &disowns);
-    /* A released peer must find the same cause in the text. */
-    assert_int_equal(disowns, released_connect_cause(bytes_of_text(why)) == CONNECT_DISOWNED);
+    const bool admits = admission_check(&cluster, self, &peer, whole, why, sizeof why, &cause);
+    assert_int_equal(cause == CONNECT_DISOWNED, strstr(why, "this node's cluster file") != NULL);
     return admits;
 }
 
@@ -56,7 +54,8 @@ static void nodes_and_clients_of_the_file_are_admitted(void **state)
 static void only_a_coordinators_key_opens_the_recovery_client(void **state)
 {
     (void)state;
-    const struct hello recovery = {ROLE_CLIENT, 0, 0, 3, 10, CLUSTER_RECOVERY_CLIENT, 0};
+    const struct hello recovery = {ROLE_CLIENT,     0,    0, 3, 10, CLUSTER_RECOVERY_CLIENT,
+                                   PROTOCOL_NUMBER, false};
     assert_true(admitted(&a0, recovery, 1));
     assert_true(admitted(&p1, recovery, 1));
     refused(&a0, recovery, 2, "needs the key of one of the cluster's current coordinators");
@@ -68,16 +67,17 @@ static void only_a_coordinators_key_opens_the_recovery_client(void **state)
     assert_false(cluster_is_admin(&cluster, "nobody"));
 }
 
-static void with_leases_whoever_does_not_know_them_is_refused(void **state)
+static void a_peer_below_the_oldest_protocol_is_refused_by_name(void **state)
 {
     (void)state;
     struct hello peer = p1;
-    cluster.lease_ms = 1200;
-    refused(&a0, peer, 2, "participant 'p1' runs a version of Assent that knows no leases");
-    refused(&a0, alice, 9, "upgrade it");
-    peer.understands = UNDERSTANDS_MAPS;
-    assert_true(admitted(&a0, peer, 2));
-    cluster.lease_ms = 0;
+    peer.protocol = PROTOCOL_MIN - 1;
+    refused(&a0, peer, 2,
+            "participant 'p1' runs a release of Assent that is too old: install 0.6.0");
+    assert_int_equal(cause, CONNECT_OTHER_VERSION);
+    refused(&a0, peer, 1, "is not one"); /* A stranger learns nothing. */
+    for (peer.protocol = PROTOCOL_MIN; peer.protocol <= PROTOCOL_NUMBER + 1; peer.protocol++)
+        assert_true(admitted(&a0, peer, 2));
 }
 
 static void whoever_is_not_in_the_file_as_it_says_is_refused(void **state)
@@ -87,7 +87,7 @@ static void whoever_is_not_in_the_file_as_it_says_is_refused(void **state)
     peer.node = 7;
     refused(&a0, peer, 2, "participant 'p1' with id 7 is not in this node's cluster file");
     struct hello changed = a0;
-    changed.understands = FILE_CAME_WITH_MAP;
+    changed.file_came_with_map = true;
     refused(&changed, peer, 2, "it was removed from the cluster, and may be switched off");
     peer = p1;
     memcpy(peer.name, "p2", 3);
@@ -170,7 +170,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(nodes_and_clients_of_the_file_are_admitted),
         cmocka_unit_test(only_a_coordinators_key_opens_the_recovery_client),
-        cmocka_unit_test(with_leases_whoever_does_not_know_them_is_refused),
+        cmocka_unit_test(a_peer_below_the_oldest_protocol_is_refused_by_name),
         cmocka_unit_test(whoever_is_not_in_the_file_as_it_says_is_refused),
         cmocka_unit_test(another_key_is_refused_even_if_it_belongs_to_someone_else),
         cmocka_unit_test(a_node_refuses_itself),

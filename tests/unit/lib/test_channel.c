@@ -29,14 +29,15 @@ static const struct hello coordinator = {
     .epoch = 5,
     .set_hash = 0x1122334455667788u,
     .name = "a0",
-    .understands = 0x80000001,
+    .protocol = 7,
+    .file_came_with_map = true,
 };
 static const struct hello client = {.role = ROLE_CLIENT,
                                     .incarnation = 9,
                                     .epoch = 5,
                                     .set_hash = 3,
                                     .name = "shop \xc3\xa9",
-                                    .understands = 6};
+                                    .protocol = 7};
 
 struct pair {
     struct noise_keypair connecting_key, accepting_key;
@@ -50,16 +51,9 @@ static void keys_new(struct pair *p)
     noise_keypair_new(&p->accepting_key);
 }
 
-static struct channel *connect_in(const struct pair *p, uint8_t version)
-{
-    return channel_connect(cluster_id, &client, &p->connecting_key, p->accepting_key.public,
-                           version);
-}
-
 static struct channel *connect_to(const struct pair *p, const uint8_t *cluster)
 {
-    return channel_connect(cluster, &client, &p->connecting_key, p->accepting_key.public,
-                           CHANNEL_VERSION);
+    return channel_connect(cluster, &client, &p->connecting_key, p->accepting_key.public);
 }
 
 static void pair_new(struct pair *p)
@@ -130,15 +124,8 @@ static void assert_hello(const struct hello *got, const struct hello *expected)
     assert_int_equal(got->epoch, expected->epoch);
     assert_int_equal(got->set_hash, expected->set_hash);
     assert_string_equal(got->name, expected->name);
-    assert_int_equal(got->understands, expected->understands);
-}
-
-/* Version 1 cannot say what the peer understands. */
-static void assert_hello_in(const struct hello *got, struct hello expected, uint8_t version)
-{
-    if (version == 1)
-        expected.understands = 0;
-    assert_hello(got, &expected);
+    assert_int_equal(got->protocol, expected->protocol);
+    assert_int_equal(got->file_came_with_map, expected->file_came_with_map);
 }
 
 /* A frame of `len` bytes, whose content follows from `seed`. */
@@ -263,18 +250,16 @@ static void hand_open(struct hand *h, struct channel *from, size_t *at, struct w
     assert_true(noise_open(&h->receive, bytes_of(NULL, 0), hand_unit(from, at), plain));
 }
 
-/* What version 1 lacks at the end of a hello. */
-#define SINCE_2 4
-
 /* The client's hello, as docs/internals/wire-format.md has it. */
 static const uint8_t client_hello[] = {
-    4,                                      /* role */
-    0, 0,                                   /* node */
-    9, 0,   0,   0,                         /* incarnation */
-    5, 0,   0,   0,                         /* epoch */
-    3, 0,   0,   0,   0,   0,   0,    0,    /* set hash */
-    7, 's', 'h', 'o', 'p', ' ', 0xc3, 0xa9, /* name */
-    6, 0,   0,   0,                         /* understands */
+    4,                                           /* role */
+    0,    0,                                     /* node */
+    9,    0,    0,    0,                         /* incarnation */
+    5,    0,    0,    0,                         /* epoch */
+    3,    0,    0,    0,   0,   0,   0,    0,    /* set hash */
+    7,    's',  'h',  'o', 'p', ' ', 0xc3, 0xa9, /* name */
+    0xff, 0xff, 0xff, 1,                         /* flags */
+    7,    0,                                     /* protocol */
 };
 static const uint8_t coordinator_greeting[] = {
     1,                                              /* admitted */
@@ -284,26 +269,27 @@ static const uint8_t coordinator_greeting[] = {
     5,    0,    0,    0,                            /* epoch */
     0x88, 0x77, 0x66, 0x55, 0x44, 0x33, 0x22, 0x11, /* set hash */
     2,    'a',  '0',                                /* name */
-    1,    0,    0,    0x80,                         /* understands */
+    0xff, 0xff, 0xff, 0x81,                         /* flags */
+    7,    0,                                        /* protocol */
 };
 
 /* An accepting channel, admitted, and its peer made by hand. */
-static struct channel *hand_open_initiator(struct hand *h, struct pair *p, uint8_t version)
+static struct channel *hand_open_initiator(struct hand *h, struct pair *p)
 {
     struct writer plain = {0};
-    size_t at = 0, lacks = version == 1 ? SINCE_2 : 0;
+    size_t at = 0;
     keys_new(p);
     struct channel *c = channel_accept(cluster_id, &coordinator, &p->accepting_key);
-    hand_connect(h, p, version, ROLE_CLIENT);
-    hand_message_3(h, c, bytes_of(client_hello, sizeof client_hello - lacks));
+    hand_connect(h, p, CHANNEL_VERSION, ROLE_CLIENT);
+    hand_message_3(h, c, bytes_of(client_hello, sizeof client_hello));
     hand_deliver(h, c);
     assert_int_equal(channel_state(c), CHANNEL_CHECK);
-    assert_hello_in(channel_peer(c), client, version);
+    assert_hello(channel_peer(c), &client);
     assert_memory_equal(channel_peer_key(c), h->key.public, NOISE_KEY_BYTES);
     channel_admit(c, NULL);
     assert_int_equal(channel_state(c), CHANNEL_OPEN);
     hand_open(h, c, &at, &plain);
-    assert_int_equal(plain.len, sizeof coordinator_greeting - lacks);
+    assert_int_equal(plain.len, sizeof coordinator_greeting);
     assert_memory_equal(plain.data, coordinator_greeting, plain.len);
     assert_int_equal(at, channel_out(c)->len);
     channel_out(c)->len = 0;
@@ -313,14 +299,14 @@ static struct channel *hand_open_initiator(struct hand *h, struct pair *p, uint8
 
 /* A connecting channel and a responder made by hand, up to message 3; the greeting is the caller's.
  */
-static struct channel *hand_accept(struct hand *h, struct pair *p, uint8_t version)
+static struct channel *hand_accept(struct hand *h, struct pair *p)
 {
     struct writer payload = {0};
     keys_new(p);
     *h = (struct hand){.key = p->accepting_key};
-    struct channel *c = connect_in(p, version);
+    struct channel *c = connect_to(p, cluster_id);
     size_t at = PREFACE_BYTES;
-    preface_make(h->preface, version, ROLE_CLIENT);
+    preface_make(h->preface, CHANNEL_VERSION, ROLE_CLIENT);
     assert_memory_equal(channel_out(c)->data, h->preface, PREFACE_BYTES);
     noise_start(&h->hs, false, &h->key, NULL, bytes_of(h->preface, PREFACE_BYTES));
     assert_true(noise_read(&h->hs, hand_unit(c, &at), &payload));
@@ -331,7 +317,7 @@ static struct channel *hand_accept(struct hand *h, struct pair *p, uint8_t versi
     hand_message(h, bytes_of(NULL, 0));
     hand_deliver(h, c);
     assert_true(noise_read(&h->hs, hand_unit(c, &at), &payload));
-    assert_int_equal(payload.len, sizeof client_hello - (version == 1 ? SINCE_2 : 0));
+    assert_int_equal(payload.len, sizeof client_hello);
     assert_memory_equal(payload.data, client_hello, payload.len);
     channel_out(c)->len = 0;
     noise_split(&h->hs, &h->send, &h->receive);
@@ -378,37 +364,47 @@ static void nothing_opens_before_the_responder_admits(void **state)
 static void a_peer_made_by_hand_finds_the_documented_bytes(void **state)
 {
     (void)state;
-    for (uint8_t version = CHANNEL_VERSION_FIRST; version <= CHANNEL_VERSION; version++) {
-        size_t lacks = version == 1 ? SINCE_2 : 0;
+    struct hand h;
+    struct pair p;
+    struct channel *c = hand_open_initiator(&h, &p);
+    channel_free(c);
+    hand_free(&h);
+    c = hand_accept(&h, &p);
+    hand_record(&h, bytes_of(coordinator_greeting, sizeof coordinator_greeting));
+    hand_deliver(&h, c);
+    assert_int_equal(channel_state(c), CHANNEL_OPEN);
+    assert_hello(channel_peer(c), &coordinator);
+    channel_free(c);
+    hand_free(&h);
+}
+
+static void a_hello_without_a_number_has_protocol_6_only_with_all_flags(void **)
+{
+    for (uint8_t last_flags = 0; last_flags <= 1; last_flags++) {
+        uint8_t greeting[sizeof coordinator_greeting - 2];
         struct hand h;
         struct pair p;
-        struct channel *c = hand_open_initiator(&h, &p, version);
-        channel_free(c);
-        hand_free(&h);
-        c = hand_accept(&h, &p, version);
-        hand_record(&h, bytes_of(coordinator_greeting, sizeof coordinator_greeting - lacks));
+        struct channel *c = hand_accept(&h, &p);
+        memcpy(greeting, coordinator_greeting, sizeof greeting);
+        greeting[sizeof greeting - 1] = last_flags;
+        hand_record(&h, bytes_of(greeting, sizeof greeting));
         hand_deliver(&h, c);
-        assert_int_equal(channel_state(c), CHANNEL_OPEN);
-        assert_hello_in(channel_peer(c), coordinator, version);
+        assert_int_equal(channel_peer(c)->protocol, last_flags == 1 ? 6 : 0);
         channel_free(c);
         hand_free(&h);
     }
 }
 
-/* What a later build adds to its hello: version 2 leaves it out, version 1 refuses it. */
 static void what_follows_a_hello_is_a_later_builds(void **state)
 {
     (void)state;
     const struct {
-        uint8_t version;
         size_t len;
         const char *why;
     } cases[] = {
-        {2, sizeof client_hello + 1, NULL},
-        {2, DETAIL_BYTES_MAX, NULL},
-        {2, DETAIL_BYTES_MAX + 1, "length that is out of bounds"},
-        {1, sizeof client_hello, "malformed"},
-        {1, sizeof client_hello - SINCE_2 + 1, "malformed"},
+        {sizeof client_hello + 1, NULL},
+        {DETAIL_BYTES_MAX, NULL},
+        {DETAIL_BYTES_MAX + 1, "length that is out of bounds"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         uint8_t hello[DETAIL_BYTES_MAX + 1] = {0};
@@ -417,7 +413,7 @@ static void what_follows_a_hello_is_a_later_builds(void **state)
         memcpy(hello, client_hello, sizeof client_hello);
         keys_new(&p);
         p.accepting = channel_accept(cluster_id, &coordinator, &p.accepting_key);
-        hand_connect(&h, &p, cases[i].version, ROLE_CLIENT);
+        hand_connect(&h, &p, CHANNEL_VERSION, ROLE_CLIENT);
         hand_message_3(&h, p.accepting, bytes_of(hello, cases[i].len));
         hand_deliver(&h, p.accepting);
         if (cases[i].why != NULL) {
@@ -455,8 +451,7 @@ static void another_server_key_fails_at_both_ends(void **state)
     struct noise_keypair other;
     noise_keypair_new(&other);
     channel_free(p.connecting);
-    p.connecting =
-        channel_connect(cluster_id, &client, &p.connecting_key, other.public, CHANNEL_VERSION);
+    p.connecting = channel_connect(cluster_id, &client, &p.connecting_key, other.public);
     settle(&p, NULL, NULL);
     assert_failed(p.accepting, "expects another public key than ours");
     assert_failed(p.connecting, "does not hold the key that the cluster file names for it");
@@ -469,7 +464,7 @@ static void a_pinned_key_that_is_none_fails_at_once(void **state)
     struct pair p;
     keys_new(&p);
     const uint8_t zero[NOISE_KEY_BYTES] = {0};
-    p.connecting = channel_connect(cluster_id, &client, &p.connecting_key, zero, CHANNEL_VERSION);
+    p.connecting = channel_connect(cluster_id, &client, &p.connecting_key, zero);
     assert_failed(p.connecting, "public key is no valid key");
     assert_int_equal(channel_out(p.connecting)->len, 0);
     pair_free(&p);
@@ -503,36 +498,18 @@ static void another_version_is_named_at_both_ends(void **state)
     p.accepting = channel_accept(cluster_id, &coordinator, &p.accepting_key);
     hand_connect(&h, &p, 9, ROLE_CLIENT);
     hand_deliver(&h, p.accepting);
-    assert_failed(p.accepting, "the peer speaks version 9 of the wire format, we speak version 2");
+    assert_failed(p.accepting,
+                  "the peer speaks version 9 of the wire format, and this program version 2");
     assert_int_equal(channel_out(p.accepting)->len, 2);
     assert_memory_equal(channel_out(p.accepting)->data, "\x03\x02", 2);
     p.connecting = connect_to(&p, cluster_id);
     channel_receive(p.connecting, bytes_of("\x03", 1));
     assert_int_equal(channel_state(p.connecting), CHANNEL_HANDSHAKE);
     channel_receive(p.connecting, bytes_of("\x08", 1));
-    assert_failed(p.connecting, "the peer speaks version 8 of the wire format, we speak version 2");
-    assert_int_equal(channel_older_version(p.connecting), 0);
+    assert_failed(p.connecting,
+                  "the peer speaks version 8 of the wire format, and this program version 2");
     pair_free(&p);
     hand_free(&h);
-}
-
-/* As the released responder answers version 2. */
-static void an_older_responder_says_in_which_version_to_try_again(void **state)
-{
-    (void)state;
-    const struct {
-        uint8_t ours, theirs, again;
-    } cases[] = {{2, 1, 1}, {2, 0, 0}, {2, 2, 0}, {1, 1, 0}, {1, 2, 0}};
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        const uint8_t answer[] = {3, cases[i].theirs};
-        struct pair p;
-        keys_new(&p);
-        p.connecting = connect_in(&p, cases[i].ours);
-        channel_receive(p.connecting, bytes_of(answer, sizeof answer));
-        assert_int_equal(channel_state(p.connecting), CHANNEL_FAILED);
-        assert_int_equal(channel_older_version(p.connecting), cases[i].again);
-        pair_free(&p);
-    }
 }
 
 static void strangers_are_told_apart_from_peers(void **state)
@@ -711,7 +688,7 @@ static void a_hello_whose_role_is_not_the_prefaces_is_refused(void **state)
     hand_free(&h);
 }
 
-static void only_a_released_greeting_has_its_cause_in_the_text(void **state)
+static void the_first_byte_of_a_refusal_gives_its_cause(void **state)
 {
     char greeting[] = "?client 'x' is not in this node's cluster file";
     const struct {
@@ -719,8 +696,7 @@ static void only_a_released_greeting_has_its_cause_in_the_text(void **state)
         uint8_t len;
         enum connect_cause cause;
     } cases[] = {
-        {0, sizeof greeting - 1, CONNECT_DISOWNED},
-        {0, 1, CONNECT_REFUSED},
+        {0, sizeof greeting - 1, CONNECT_OTHER_VERSION},
         {2, sizeof greeting - 1, CONNECT_REFUSED},
         {3, 1, CONNECT_DISOWNED},
     };
@@ -728,7 +704,7 @@ static void only_a_released_greeting_has_its_cause_in_the_text(void **state)
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct hand h;
         struct pair p;
-        struct channel *c = hand_accept(&h, &p, CHANNEL_VERSION);
+        struct channel *c = hand_accept(&h, &p);
         greeting[0] = cases[i].first;
         hand_record(&h, bytes_of(greeting, cases[i].len));
         hand_deliver(&h, c);
@@ -759,7 +735,7 @@ static void malformed_greetings_are_refused_and_refusals_cleaned(void **state)
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct hand h;
         struct pair p;
-        struct channel *c = hand_accept(&h, &p, CHANNEL_VERSION);
+        struct channel *c = hand_accept(&h, &p);
         hand_record(&h, cases[i].greeting);
         hand_deliver(&h, c);
         assert_failed(c, cases[i].why);
@@ -956,7 +932,7 @@ static void a_large_plain_is_cut_into_full_records(void **state)
     (void)state;
     struct hand h;
     struct pair p;
-    struct channel *c = hand_open_initiator(&h, &p, CHANNEL_VERSION);
+    struct channel *c = hand_open_initiator(&h, &p);
     struct writer plain = {0}, frame = {0};
     frame_put(&frame, 3 * PLAIN_MAX, 2);
     channel_send(c, writer_view(&frame));
@@ -1042,7 +1018,7 @@ static void records_without_content_fail(void **state)
     (void)state;
     struct hand h;
     struct pair p;
-    struct channel *c = hand_open_initiator(&h, &p, CHANNEL_VERSION);
+    struct channel *c = hand_open_initiator(&h, &p);
     hand_record(&h, bytes_of(NULL, 0));
     hand_deliver(&h, c);
     assert_failed(c, "length that is out of bounds");
@@ -1058,7 +1034,7 @@ static void each_direction_rekeys_after_the_agreed_number_of_records(void **stat
     (void)state;
     struct hand h;
     struct pair p;
-    struct channel *c = hand_open_initiator(&h, &p, CHANNEL_VERSION);
+    struct channel *c = hand_open_initiator(&h, &p);
     struct writer plain = {0}, frame = {0};
     frame_put(&frame, 1, 0);
     assert_int_equal(h.receive.nonce, 1); /* the greeting was a record, too */
@@ -1092,7 +1068,7 @@ static void a_peer_that_does_not_rekey_fails(void **state)
     (void)state;
     struct hand h;
     struct pair p;
-    struct channel *c = hand_open_initiator(&h, &p, CHANNEL_VERSION);
+    struct channel *c = hand_open_initiator(&h, &p);
     struct writer frame = {0};
     frame_put(&frame, 1, 0);
     for (uint32_t i = 0; i < CHANNEL_REKEY_RECORDS; i++) {
@@ -1140,16 +1116,16 @@ int main(void)
         cmocka_unit_test(another_server_key_fails_at_both_ends),
         cmocka_unit_test(a_pinned_key_that_is_none_fails_at_once),
         cmocka_unit_test(another_cluster_id_is_named_at_both_ends),
+        cmocka_unit_test(a_hello_without_a_number_has_protocol_6_only_with_all_flags),
         cmocka_unit_test(another_version_is_named_at_both_ends),
         cmocka_unit_test(strangers_are_told_apart_from_peers),
-        cmocka_unit_test(an_older_responder_says_in_which_version_to_try_again),
         cmocka_unit_test(what_follows_a_hello_is_a_later_builds),
         cmocka_unit_test(a_byte_flipped_anywhere_in_the_handshake_opens_nothing),
         cmocka_unit_test(a_handshake_cut_anywhere_waits_and_opens_nothing),
         cmocka_unit_test(handshake_messages_of_other_lengths_fail_at_their_length),
         cmocka_unit_test(malformed_hellos_are_refused),
         cmocka_unit_test(a_hello_whose_role_is_not_the_prefaces_is_refused),
-        cmocka_unit_test(only_a_released_greeting_has_its_cause_in_the_text),
+        cmocka_unit_test(the_first_byte_of_a_refusal_gives_its_cause),
         cmocka_unit_test(malformed_greetings_are_refused_and_refusals_cleaned),
         cmocka_unit_test(what_comes_before_admission_is_kept_up_to_a_bound),
         cmocka_unit_test(frames_of_all_sizes_arrive_through_random_pieces),

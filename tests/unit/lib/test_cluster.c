@@ -259,7 +259,6 @@ static const struct {
     {"500ms", "500", "c.yaml:3: times: in-doubt-timeout \"500\" is not a time"},
     {"500ms", "0s", "in-doubt-timeout \"0s\" is not a time"},
     {"2h", "19m", "retention (1140000ms) is less than four times txid-skew (300000ms)"},
-    {"2h", "2h, slow-replica: 1s", "slow-replica has no effect without leases"},
     {"2h", "2h, lease: 1s, slow-replica: 99ms", "slow-replica \"99ms\" must be \"off\" or a time"},
     {"2h", "2h, lease: 1s, slow-replica: no", "slow-replica \"no\" must be \"off\" or a time"},
     {"2h", "2h, clock-ahead: 5", "clock-ahead \"5\" is not a time"},
@@ -365,12 +364,8 @@ static const struct {
     {"[fra-p, ams-p]", "[fra-p, ams-p], min-replicas: 0", "min-replicas \"0\" is not a number"},
     {"[fra-p, ams-p]", "[fra-p, ams-p], min-replicas: all", "min-replicas \"all\" is not"},
     {"[fra-p, ams-p]", "[fra-p, ams-p], merge: first-write", "merge \"first-write\" is unknown"},
-    {"[fra-p, ams-p]", "[fra-p, ams-p], merge: last-write", "merge needs leases in the cluster"},
     {"[fra-p, ams-p]", "[fra-p, ams-p], merge: last-write, min-replicas: 1",
      "min-replicas means nothing beside merge"},
-    {"[fra-p, ams-p]", "[fra-p], followers: [ams-p]",
-     "it has followers, and they need leases: write 'lease: 1200ms' under 'times', or take them "
-     "out"},
 };
 
 static void bad_files_are_refused_with_what_where_and_what_to_do(void **state)

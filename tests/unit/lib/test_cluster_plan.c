@@ -286,8 +286,6 @@ static const struct {
     {"- p1", "", "epoch: 3", "epoch: 4", "- p1",
      "epoch is 4 in this file and 3 in the cluster: write 3, because an online change never "
      "changes the epoch"},
-    {"- p1", "", ", lease: 1200ms", "", "- p1",
-     "lease cannot be taken out any more: put 'lease: 1200ms' back under 'times'"},
     {"- p1", "", "admin: yes", "grants: [{prefix: a/, rights: [read]}]", "- p1",
      "no client is admin in it, so nobody could change the cluster any more: leave one with "
      "'admin: true'"},
@@ -530,7 +528,7 @@ static const struct {
     {"- p1", KEY("15"), "7" KEY("5"), "- p1",
      "adds key 70000000... of participant p5\n! removes key 00000000... of participant p5\n"},
     {"- p1", "{retention: 2h, lease: 1200ms}", "{clock-ahead: 6s}", "- p1",
-     "retention 1h instead of 2h\nclock-ahead 6s instead of 5s\nlease none instead of 1200ms\n"},
+     "retention 1h instead of 2h\nclock-ahead 6s instead of 5s\n"},
     {"- p1", "retention: 2h", "retention: 8ms, txid-skew: 2ms", "- p1",
      "! retention 8ms instead of 2h: outcomes and snapshots may be gone before programs ask for "
      "them\n! txid-skew 2ms instead of 5m: commits that are longer on their way are refused\n"},

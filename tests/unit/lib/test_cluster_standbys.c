@@ -1,4 +1,4 @@
-/* Standbys in the cluster file, in the maps that it leads to, and as released clients see them. */
+/* Standbys in the cluster file, and in the maps that it leads to. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -60,7 +60,6 @@ static void a_standby_shares_the_settings_of_its_database(void **state)
     assert_string_equal(cluster_database_name(cluster_node(again, 4)), "ledger");
     assert_string_equal(cluster_node(again, 4)->database.journal, "log");
     assert_int_equal(cluster_node(again, 4)->database.combine, COMBINE_ALWAYS);
-    assert_string_equal(cluster_setting_beyond(c, ~UNDERSTANDS_STANDBYS), "standby-of");
     writer_free(&text);
     cluster_free(again);
     cluster_free(c);
@@ -111,29 +110,6 @@ static void only_its_replacement_ends_the_term_of_an_owner(void **state)
     assert_change(LEDGER(3) NODE(4, "spare", URL), 0, 0);
 }
 
-static void a_released_client_sees_a_takeover_as_a_replacement(void **state)
-{
-    struct cluster *c = cluster_with(LEDGER(3) STANDBY(4, ""));
-    struct map *map = after_takeover(c);
-    struct blob *encoded = map_encode(map, false);
-    struct blob *older = cluster_map_for_older(c, blob_bytes(encoded), ~UNDERSTANDS_STANDBYS);
-    struct map *seen = map_decode(blob_bytes(older));
-    struct cluster *file = parse(blob_bytes(seen->text));
-    (void)state;
-    assert_null(cluster_map_for_older(c, blob_bytes(encoded), UNDERSTANDS_ALL));
-    assert_int_equal(seen->candidates, 0);
-    assert_int_equal(seen->described, 5);
-    assert_int_equal(file->nodes, 3);
-    assert_string_equal(cluster_node(file, 4)->name, "ledger");
-    assert_string_equal(cluster_node(file, 4)->database.journal, "log");
-    cluster_free(file);
-    map_free(seen);
-    blob_unref(older);
-    blob_unref(encoded);
-    map_free(map);
-    cluster_free(c);
-}
-
 static void a_map_needs_exactly_one_owner_for_a_database(void **state)
 {
     (void)state;
@@ -156,7 +132,6 @@ int main(void)
         cmocka_unit_test(a_standby_shares_the_settings_of_its_database),
         cmocka_unit_test(wrong_standbys_are_refused),
         cmocka_unit_test(only_its_replacement_ends_the_term_of_an_owner),
-        cmocka_unit_test(a_released_client_sees_a_takeover_as_a_replacement),
         cmocka_unit_test(a_map_needs_exactly_one_owner_for_a_database),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

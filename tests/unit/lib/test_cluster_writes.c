@@ -111,8 +111,6 @@ static void writes_all_is_the_default_and_needs_nothing(void **state)
     assert_non_null(plain);
     assert_non_null(named);
     assert_false(plain->placement[0].majority || named->placement[0].majority);
-    assert_false(cluster_has_writes(plain));
-    assert_true(cluster_has_writes(named));
     cluster_free(plain);
     cluster_free(named);
 }
@@ -125,7 +123,6 @@ static void impossible_combinations_are_refused_with_advice(void **state)
     } files[] = {
         {LEASES, "[p1, p2, p3], writes: quorum", "it must be all or majority"},
         {LEASES, "[p1, p2, p3], writes: Majority", "it must be all or majority"},
-        {"", "[p1, p2, p3], writes: majority", "write 'lease: 1200ms'"},
         {LEASES, "[p1, p2], writes: majority", "at least 3 participants, but the prefix has 2"},
         {LEASES, "[p1, p2], followers: [p3], writes: majority", "the prefix has 2"},
         {LEASES, "[p1, p2, p3], writes: majority, min-replicas: 2", "remove min-replicas"},
@@ -207,76 +204,6 @@ static void a_majority_prefix_is_neither_split_nor_joined(void **state)
     assert_contains(why, "'m/x' cannot be removed while 'm/' is written at a majority");
 }
 
-/* ---- clients of earlier versions ---- */
-
-/* Takes over `m`, and returns what such a client decodes, or NULL if the map is sent unchanged. */
-static struct map *for_older(const struct cluster *c, struct map *m)
-{
-    struct blob *encoded = map_encode(m, false);
-    struct blob *older = cluster_map_for_older(c, blob_bytes(encoded), 0);
-    map_free(m);
-    m = older == NULL ? NULL : map_decode(blob_bytes(older));
-    assert_true((m == NULL) == (older == NULL));
-    blob_unref(encoded);
-    blob_unref(older);
-    return m;
-}
-
-static void an_older_client_sees_one_full_replica_and_no_writes_key(void **state)
-{
-    (void)state;
-    struct cluster *c = load(MAJORITY);
-    for (int with_text = 0; with_text < 2; with_text++) {
-        struct map *m = converted(c);
-        m->text = with_text ? text_of(c) : NULL;
-        m->described = with_text ? 2 : 0;
-        m = for_older(c, m);
-        assert_non_null(m);
-        assert_int_equal(m->number, 3);
-        assert_false(map_has_majority(m));
-        assert_int_equal(m->text != NULL, with_text);
-        for (int i = 0; i < 3; i++)
-            assert_int_equal(m->placement[0].replica[i].state,
-                             i == 2 ? REPLICA_FULL : REPLICA_FOLLOWING);
-        if (m->text != NULL) {
-            struct cluster *seen = load_text(m->text);
-            assert_false(cluster_has_writes(seen));
-            assert_int_equal(seen->placement_hash, c->placement_hash);
-            cluster_free(seen);
-        }
-        map_free(m);
-    }
-    assert_true(c->placement[0].majority);
-    cluster_free(c);
-}
-
-static void an_older_client_gets_a_map_without_the_mode_unchanged(void **state)
-{
-    (void)state;
-    struct cluster *c = load(ALL);
-    struct map *m = cluster_map(c);
-    m->text = text_of(c);
-    m->described = m->number = 2;
-    assert_null(for_older(c, m));
-    cluster_free(c);
-}
-
-static void writes_all_is_hidden_from_an_older_client_too(void **state)
-{
-    (void)state;
-    struct cluster *c = load("{prefix: m/, participants: [p1], writes: all}");
-    struct map *m = cluster_map(c);
-    m->text = blob_new(bytes_of_text("the operator's text, with writes: all"));
-    m->described = m->number = 2;
-    m = for_older(c, m);
-    assert_non_null(m);
-    struct cluster *seen = load_text(m->text);
-    assert_false(cluster_has_writes(seen));
-    cluster_free(seen);
-    map_free(m);
-    cluster_free(c);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -286,9 +213,6 @@ int main(void)
         cmocka_unit_test(a_change_of_the_mode_or_of_the_preference_is_described),
         cmocka_unit_test(a_new_file_changes_neither_the_primary_nor_the_members_at_once),
         cmocka_unit_test(a_majority_prefix_is_neither_split_nor_joined),
-        cmocka_unit_test(an_older_client_sees_one_full_replica_and_no_writes_key),
-        cmocka_unit_test(an_older_client_gets_a_map_without_the_mode_unchanged),
-        cmocka_unit_test(writes_all_is_hidden_from_an_older_client_too),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -9,7 +9,6 @@
 
 #include "lib/protocol/hlc.h"
 #include "lib/daemon/figures.h"
-#include "lib/protocol/causes/stored_text.h"
 
 #define SECOND UINT64_C(1000000)
 
@@ -61,7 +60,7 @@ static void a_transaction_counts_once_however_often_it_is_asked_for(void **state
     led(ASSENT_CONFLICT, 100, 0, SECOND);
     answered(ASSENT_CONFLICT, NULL);
     answered(ASSENT_OVERLOADED, "refused");
-    answered(ASSENT_RECOVERED, RELEASED_NEVER_SEEN);
+    answered(ASSENT_RECOVERED, "no node had ever seen it");
     answered(ASSENT_PENDING, NULL);
     assert_true(says(ROLE_COORDINATOR, SECOND,
                      "unknown 1\nended.OK 1\nended.CONFLICT 1\nended.OVERLOADED 1\ntook.all 100 "));

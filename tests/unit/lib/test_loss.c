@@ -51,7 +51,7 @@ static void a_prefix_can_have_any_bytes(void **state)
     assert_true(bytes_equal(bytes_of(loss.prefix, loss.prefix_len), prefix[1]));
 }
 
-static void the_record_and_the_released_sentence_each_give_the_loss(void **state)
+static void the_record_and_the_stored_sentence_each_give_the_loss(void **state)
 {
     const struct bytes prefix = bytes_of("a'%41\n\0\xff", 8);
     struct writer lines = {0};
@@ -85,7 +85,7 @@ static void prefixes_that_do_not_fit_are_widened(void **state)
     assert_false(loss_may_cover(&loss, bytes_of_text("other")));
 }
 
-static void a_rescue_and_a_released_failover_may_have_lost_anything(void **state)
+static void a_rescue_and_a_failover_without_a_record_may_have_lost_anything(void **state)
 {
     const struct map_change change[] = {{.number = MAP_ERA, .cause = MAP_ORDERED},
                                         {.number = 2, .cause = MAP_FAILOVER}};
@@ -117,9 +117,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_prefix_can_have_any_bytes),
-        cmocka_unit_test(the_record_and_the_released_sentence_each_give_the_loss),
+        cmocka_unit_test(the_record_and_the_stored_sentence_each_give_the_loss),
         cmocka_unit_test(prefixes_that_do_not_fit_are_widened),
-        cmocka_unit_test(a_rescue_and_a_released_failover_may_have_lost_anything),
+        cmocka_unit_test(a_rescue_and_a_failover_without_a_record_may_have_lost_anything),
         cmocka_unit_test(other_changes_do_not_push_a_loss_out_of_the_history),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -21,8 +21,7 @@ static void connect_all(void)
 {
     roster = (struct roster){.coordinators = 3, .coordinator = {1, 2, 3}};
     for (node_id id = 1; id <= 3; id++)
-        roster.node[id] =
-            (struct roster_node){.role = ROLE_COORDINATOR, .up = true, .relays = true};
+        roster.node[id] = (struct roster_node){.role = ROLE_COORDINATOR, .up = true};
     roster.node[OWNER] = (struct roster_node){.role = ROLE_PARTICIPANT, .up = true};
 }
 
@@ -138,14 +137,14 @@ static void a_first_handshake_gets_some_time(void **state)
     assert_int_equal(bypass_step(&b, &roster, OWNER, b.due_us), ALL);
 }
 
-static void silent_and_released_coordinators_and_refusals_are_respected(void **state)
+static void silent_and_disconnected_coordinators_and_refusals_are_respected(void **state)
 {
     struct bypass b = {0};
     (void)state;
     connect_all();
     roster.node[OWNER] = (struct roster_node){.role = ROLE_PARTICIPANT, .failing = true};
     roster.node[1].silent = true;
-    roster.node[2].relays = false;
+    roster.node[2].up = false;
     assert_int_equal(bypass_step(&b, &roster, OWNER, SECOND), 4);
     roster.node[OWNER].cause = CONNECT_DISOWNED;
     assert_int_equal(bypass_step(&b, &roster, OWNER, b.due_us), 0);
@@ -158,7 +157,7 @@ int main(void)
         cmocka_unit_test(only_questions_and_their_answers_are_accepted),
         cmocka_unit_test(a_working_link_costs_no_message_and_no_timer),
         cmocka_unit_test(a_first_handshake_gets_some_time),
-        cmocka_unit_test(silent_and_released_coordinators_and_refusals_are_respected),
+        cmocka_unit_test(silent_and_disconnected_coordinators_and_refusals_are_respected),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -381,18 +381,18 @@ static void a_dialler_refuses_whoever_is_not_the_one_it_dialled(void **state)
     assert_int_equal(a->ups, 0);
 }
 
-static void a_dialler_refuses_a_lower_incarnation(void **state)
+static void a_client_refuses_a_lower_incarnation(void **state)
 {
     struct fixture *f = *state;
     struct party *b = node_prepare(f, NODE_B, 1);
     party_start(b);
     party_listen(b);
-    struct party *a = node_start(f, NODE_A, 1);
+    struct party *a = client_prepare(f, 0);
+    party_start(a);
     transport_dial(a->t, NODE_B);
     WAIT_FOR(f, a->ups == 1);
     party_close(b, 0);
-    b->config.self.understands &= ~UNDERSTANDS_MARKS;
-    b->config.self.incarnation = 0; /* lower than the 1 that a0 has seen */
+    b->config.self.incarnation = 0; /* lower than the 1 that the client has seen */
     party_start(b);
     party_listen(b);
     WAIT_FOR(f, contains(a->unreached, "incarnation of 'b0' went back"));
@@ -436,40 +436,41 @@ static void a_peer_that_comes_back_with_a_higher_incarnation_is_dialled_again(vo
     assert_string_equal(a->events, "+-+");
 }
 
-static assent_status send_map_get(struct party *p, node_id to)
-{
-    struct msg *m = msg_new(MSG_MAP_GET, NULL);
-    assent_status status = transport_send(p->t, addr_node(to), m);
-    msg_unref(m);
-    return status;
-}
-
-static void a_released_node_costs_one_connection_more_until_it_is_upgraded(void **state)
+static void a_message_of_a_later_protocol_is_not_sent(void **state)
 {
     struct fixture *f = *state;
-    struct party *b = node_listening(f, NODE_B, 1), *a = node_start(f, NODE_A, 1);
-    struct relay *relay = relay_before(f, NODE_B);
-    relay->released = true;
-    snprintf(f->node[NODE_B - 1].host, sizeof f->node->host, "localhost");
+    struct party *b = node_prepare(f, NODE_B, 1), *a = node_start(f, NODE_A, 1);
+    struct msg *m = msg_new(MSG_STATUS, NULL);
+    m->status.outdated = blob_new(bytes_of_text("assent-go"));
+    b->config.self.protocol = PROTOCOL_MIN;
+    party_start(b);
+    party_listen(b);
     transport_dial(a->t, NODE_B);
     WAIT_FOR(f, a->ups == 1 && b->ups == 1);
-    assert_int_equal(relay->turned_away, 1);
-    assert_int_equal(a->unreachables, 0);
-    assert_int_equal(a->peer.understands, 0);
-    assert_int_equal(b->peer.understands, 0);
-    assert_int_equal(send_map_get(a, NODE_B), ASSENT_UNREACHABLE);
+    assert_int_equal(transport_send(a->t, addr_node(NODE_B), m), ASSENT_UNREACHABLE);
     assert_int_equal(send_number(a, addr_node(NODE_B), 0), ASSENT_OK);
     WAIT_FOR(f, b->messages == 1);
-    relay_cut(relay);
-    WAIT_FOR(f, a->ups == 2 && b->ups == 2);
-    assert_int_equal(relay->turned_away, 2);
-    relay->released = false;
-    relay_cut(relay);
-    WAIT_FOR(f, a->ups == 3 && b->ups == 3);
-    assert_int_equal(a->peer.understands, UNDERSTANDS_ALL);
-    assert_int_equal(b->peer.understands, UNDERSTANDS_ALL);
-    assert_int_equal(send_map_get(a, NODE_B), ASSENT_OK);
-    WAIT_FOR(f, b->messages == 2);
+    msg_unref(m);
+}
+
+static void a_node_that_is_too_old_is_refused_when_it_dials(void **state)
+{
+    struct fixture *f = *state;
+    struct party *b = node_listening(f, NODE_B, 1), *a = node_prepare(f, NODE_A, 1);
+    a->config.self.protocol = 0;
+    assert_refused(f, a, b, "'a0' runs a release of Assent that is too old: install 0.6.0");
+}
+
+static void a_node_that_is_too_old_is_refused_when_it_answers(void **state)
+{
+    struct fixture *f = *state;
+    struct party *b = node_prepare(f, NODE_B, 1), *a = node_start(f, NODE_A, 1);
+    b->config.self.protocol = 0;
+    party_start(b);
+    party_listen(b);
+    transport_dial(a->t, NODE_B);
+    WAIT_FOR(f, contains(a->unreached, "'b0' runs a release of Assent that is too old"));
+    assert_int_equal(a->ups, 0);
 }
 
 static void a_lower_incarnation_may_connect_to_learn_its_mark(void **state)
@@ -487,18 +488,14 @@ static void a_lower_incarnation_may_connect_to_learn_its_mark(void **state)
     assert_int_equal(b->peer.incarnation, 6);
 }
 
-static void a_lower_incarnation_is_refused(void **state)
+static void a_lower_incarnation_is_refused_while_the_higher_one_runs(void **state)
 {
     struct fixture *f = *state;
     struct party *b = node_listening(f, NODE_B, 1), *a = node_start(f, NODE_A, 7);
     transport_dial(a->t, NODE_B);
     WAIT_FOR(f, b->ups == 1);
-    party_close(a, 0);
-    WAIT_FOR(f, b->downs == 1);
-    a->config.self.incarnation = 6;
-    a->config.self.understands &= ~UNDERSTANDS_MARKS;
-    a->ups = 0;
-    assert_refused(f, a, b, "incarnation of 'a0' went back: this node has seen 7, the peer has 6");
+    assert_refused(f, node_prepare(f, NODE_A, 6), b,
+                   "incarnation of 'a0' went back: this node has seen 7, the peer has 6");
 }
 
 static void a_newer_connection_of_a_node_replaces_the_older(void **state)
@@ -1056,11 +1053,13 @@ int main(void)
         TRANSPORT_TEST(another_cluster_is_refused_naming_both),
         TRANSPORT_TEST(a_client_that_the_cluster_file_does_not_have_is_refused),
         TRANSPORT_TEST(a_dialler_refuses_whoever_is_not_the_one_it_dialled),
-        TRANSPORT_TEST(a_dialler_refuses_a_lower_incarnation),
+        TRANSPORT_TEST(a_client_refuses_a_lower_incarnation),
         TRANSPORT_TEST(either_key_of_a_rotation_will_do),
         TRANSPORT_TEST(a_peer_that_comes_back_with_a_higher_incarnation_is_dialled_again),
-        TRANSPORT_TEST(a_released_node_costs_one_connection_more_until_it_is_upgraded),
-        TRANSPORT_TEST(a_lower_incarnation_is_refused),
+        TRANSPORT_TEST(a_message_of_a_later_protocol_is_not_sent),
+        TRANSPORT_TEST(a_node_that_is_too_old_is_refused_when_it_dials),
+        TRANSPORT_TEST(a_node_that_is_too_old_is_refused_when_it_answers),
+        TRANSPORT_TEST(a_lower_incarnation_is_refused_while_the_higher_one_runs),
         TRANSPORT_TEST(a_lower_incarnation_may_connect_to_learn_its_mark),
         TRANSPORT_TEST(a_newer_connection_of_a_node_replaces_the_older),
         TRANSPORT_TEST(nodes_that_dial_each_other_end_up_with_one_connection),

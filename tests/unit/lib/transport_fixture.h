@@ -69,9 +69,7 @@ struct relay {
     uv_tcp_t listener;
     uint16_t port, target;
     bool paused;
-    bool damage;   /* changes one bit of the next bytes, once */
-    bool released; /* the node answers as a build that speaks version 1 only */
-    int turned_away;
+    bool damage; /* changes one bit of the next bytes, once */
     struct lane *lane[2 * RELAYS_MAX];
     int lanes;
 };
@@ -256,8 +254,8 @@ static inline void party_unreachable(void *arg, node_id node, enum connect_cause
 /* Starts p->config as it is. */
 static inline void party_start(struct party *p)
 {
-    struct transport_handlers handlers = {p, party_up, party_down, party_message,
-                                          party_unreachable};
+    struct transport_handlers handlers = {
+        p, party_up, party_down, party_message, party_unreachable, NULL};
     p->t = transport_new(&p->f->loop, &p->config, &handlers);
     p->closed = false;
 }
@@ -273,7 +271,7 @@ static inline struct party *party_new(struct fixture *f, const struct noise_keyp
     p->config.keys = *keys;
     p->config.self.epoch = EPOCH;
     p->config.self.set_hash = SET_HASH;
-    p->config.self.understands = UNDERSTANDS_ALL;
+    p->config.self.protocol = PROTOCOL_NUMBER;
     return p;
 }
 
@@ -363,18 +361,6 @@ static inline void on_lane_written(uv_write_t *req, int status)
     free(req);
 }
 
-/* What such a build does with another version. */
-static inline bool lane_turns_away(struct lane *lane, const uv_buf_t *buf, ssize_t n)
-{
-    char answer[] = {3, 1};
-    uv_buf_t out = uv_buf_init(answer, sizeof answer);
-    if (!lane->relay->released || n < 5 || memcmp(buf->base, "ASNT", 4) != 0 || buf->base[4] == 1)
-        return false;
-    lane->relay->turned_away++;
-    assert_int_equal(uv_try_write((uv_stream_t *)&lane->tcp, &out, 1), sizeof answer);
-    return true;
-}
-
 static inline void on_lane_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
 {
     struct lane *lane = stream->data;
@@ -384,10 +370,6 @@ static inline void on_lane_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *
             lane_close(lane);
             lane_close(lane->other);
         }
-        return;
-    }
-    if (lane_turns_away(lane, buf, n)) {
-        free(buf->base);
         return;
     }
     if (lane->relay->damage) {
@@ -563,9 +545,9 @@ static inline struct raw *raw_connect(const struct party *as, node_id to)
                                      .gone = raw_gone};
     conn_group_init(&raw->group);
     uv_ip4_addr("127.0.0.1", f->node[to - 1].port, &address);
-    conn_connect(&raw->conn, &raw->group, (const struct sockaddr *)&address,
-                 channel_connect(f->cluster.id, &as->config.self, &as->config.keys,
-                                 f->node[to - 1].key[0], CHANNEL_VERSION));
+    conn_connect(
+        &raw->conn, &raw->group, (const struct sockaddr *)&address,
+        channel_connect(f->cluster.id, &as->config.self, &as->config.keys, f->node[to - 1].key[0]));
     return raw;
 }
 

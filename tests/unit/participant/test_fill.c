@@ -24,13 +24,11 @@
 #define INCARNATION 3
 
 static struct {
-    uint32_t lease_ms;
     struct participant *p;
     struct effects effects;
     uint64_t now_us;
     bool locked;                   /* the next claim waits until one is released */
     void *waiter;                  /* its owner */
-    uint32_t understands;          /* the peers */
     struct record reached, filled; /* the last durable ones */
     hlc_ts begins;
     uint32_t former_claims;
@@ -266,7 +264,7 @@ static void begin_with(struct map *map)
                                               .in_doubt_timeout_ms = 1000,
                                               .retention_ms = 3600000,
                                               .clock_ahead_ms = 5000,
-                                              .lease_ms = r.lease_ms,
+                                              .lease_ms = LEASE_MS_DEFAULT,
                                               .map = map,
                                               .seed = 1};
     static const node_id peer[] = {HOME, OTHER};
@@ -278,9 +276,7 @@ static void begin_with(struct map *map)
     assert_true(r.filled.body == NULL || participant_restore(r.p, &r.filled));
     participant_start(r.p, r.now_us, BASE_MS, &r.effects);
     for (int i = 0; i < 2; i++) {
-        struct event e = {
-            .kind = EVENT_PEER_UP,
-            .peer = {.node = peer[i], .incarnation = 5, .understands = r.understands}};
+        struct event e = {.kind = EVENT_PEER_UP, .peer = {.node = peer[i], .incarnation = 5}};
         step(&e);
     }
     store_all();
@@ -586,7 +582,27 @@ static enum copy_stage stage_told(void)
     return stage;
 }
 
-/* Its donor runs an earlier release. */
+static const struct msg_fill_ask *asks_for_versions(void)
+{
+    const struct effect *effect = emitted(EFFECT_SEND, MSG_FOLLOW_ASK);
+    if (effect == NULL) {
+        fail_msg("it does not ask for every version");
+        abort();
+    }
+    return &effect->msg->fill_ask;
+}
+
+/* The donor has pruned the versions, so the follower asks again without them. */
+static void lacks_versions(void)
+{
+    struct msg *m = msg_new(MSG_FILL, NULL);
+    m->fill = (struct msg_fill){
+        .request = asks_for_versions()->request, .number = 1, .status = ASSENT_PRUNED};
+    clear();
+    receive(OTHER, m);
+    wait_us(SECOND / 4);
+}
+
 static void a_follower_cannot_go_back_from_a_last_part_without_versions(void **state)
 {
     (void)state;
@@ -599,6 +615,8 @@ static void a_follower_cannot_go_back_from_a_last_part_without_versions(void **s
     assert_int_equal(followed().upto, hlc_from_ms(BASE_MS));
     clear();
     adopt(6, REPLICA_JOINING, REPLICA_FULL);
+    store_all();
+    lacks_versions();
     give_piece(asks()->request, 1, hlc_from_ms(BASE_MS + 300), "b");
     assert_int_equal(stage_told(), COPY_FAR);
     store_all();
@@ -608,9 +626,8 @@ static void a_follower_cannot_go_back_from_a_last_part_without_versions(void **s
 }
 
 /* It has followed up to BASE_MS + 100, and now joins under map 4. */
-static void begin_promoted(uint32_t understands)
+static void begin_promoted(void)
 {
-    r.understands = understands;
     give(begin_copy(), hlc_from_ms(BASE_MS));
     store_all();
     clear();
@@ -622,20 +639,10 @@ static void begin_promoted(uint32_t understands)
     store_all();
 }
 
-static const struct msg_fill_ask *asks_for_versions(void)
-{
-    const struct effect *effect = emitted(EFFECT_SEND, MSG_FOLLOW_ASK);
-    if (effect == NULL) {
-        fail_msg("it does not ask for every version");
-        abort();
-    }
-    return &effect->msg->fill_ask;
-}
-
 static void a_follower_that_restarts_while_it_joins_can_go_back(void **state)
 {
     (void)state;
-    begin_promoted(UNDERSTANDS_ALL);
+    begin_promoted();
     restart();
     assert_int_equal(stage_told(), COPY_FOLLOWS);
     wait_us(SECOND / 4);
@@ -648,7 +655,7 @@ static void a_follower_goes_back_from_the_middle_of_its_last_part(void **state)
 {
     (void)state;
     const hlc_ts to = hlc_from_ms(BASE_MS + 900), upto = hlc_from_ms(BASE_MS + 400);
-    begin_promoted(UNDERSTANDS_ALL);
+    begin_promoted();
     assert_true(asks_for_versions()->last);
     give_up_to(asks_for_versions()->request, 1, to, upto);
     store_all();
@@ -662,13 +669,8 @@ static void a_follower_goes_back_from_the_middle_of_its_last_part(void **state)
 static void a_follower_joins_without_versions_that_its_donor_has_pruned(void **state)
 {
     (void)state;
-    struct msg *m = msg_new(MSG_FILL, NULL);
-    begin_promoted(UNDERSTANDS_ALL);
-    m->fill = (struct msg_fill){
-        .request = asks_for_versions()->request, .number = 1, .status = ASSENT_PRUNED};
-    clear();
-    receive(OTHER, m);
-    wait_us(SECOND / 4);
+    begin_promoted();
+    lacks_versions();
     assert_int_equal(asks()->from, hlc_from_ms(BASE_MS + 100));
     give_piece(asks()->request, 1, hlc_from_ms(BASE_MS + 300), "b");
     store_all();
@@ -727,10 +729,21 @@ static uint32_t read_one(const char *next)
     return effect == NULL ? 0 : effect->msg->fill.number;
 }
 
+static void grant_lease(void)
+{
+    struct msg *m = msg_new(MSG_LEASE, NULL);
+    m->lease = (struct msg_lease){.map = participant_map(r.p)->number,
+                                  .sent_us = r.now_us,
+                                  .lease_us = LEASE_MS_DEFAULT * 1000,
+                                  .ceiling = hlc_from_ms(BASE_MS + 3000)};
+    receive(HOME, m);
+}
+
 static void ask_for(uint64_t request, uint32_t stored)
 {
     struct msg *m = msg_new(MSG_FILL_ASK, NULL);
     m->fill_ask = (struct msg_fill_ask){.request = request, .map = 2, .from = 1, .stored = stored};
+    grant_lease();
     clear();
     receive(OTHER, m);
     store_all();
@@ -780,9 +793,7 @@ static void a_timestamp_up_to_the_granted_ceiling_is_not_too_far_ahead(void **st
     (void)state;
     const hlc_ts ahead = hlc_from_ms(BASE_MS + 3600000);
     char why[CLOCKS_WHY_BYTES];
-    r.lease_ms = 1200;
     begin(REPLICA_FULL, REPLICA_FULL);
-    r.lease_ms = 0;
     assert_true(ts_refused(r.p, ahead, why, sizeof why));
     struct msg *m = msg_new(MSG_LEASE, NULL);
     m->lease = (struct msg_lease){.map = 1, .ceiling = ahead};
@@ -795,9 +806,7 @@ static void a_timestamp_up_to_the_granted_ceiling_is_not_too_far_ahead(void **st
 static void begin_leased(enum replica_state other)
 {
     struct msg *m = msg_new(MSG_LEASE, NULL);
-    r.lease_ms = 1200;
     begin(REPLICA_FULL, other);
-    r.lease_ms = 0;
     m->lease = (struct msg_lease){
         .map = 1, .sent_us = r.now_us, .lease_us = 1200000, .ceiling = hlc_from_ms(BASE_MS + 3000)};
     r.now_us += SECOND;
@@ -830,8 +839,6 @@ static void a_lease_counts_from_when_it_was_asked_for(void **state)
 static void a_pause_is_reported_with_the_next_lease_request(void **state)
 {
     (void)state;
-    r.lease_ms = 1200;
-    r.understands = UNDERSTANDS_ALL;
     begin(REPLICA_FULL, REPLICA_FULL);
     wait_us(LEASE_ASK_US);
     assert_null(emitted(EFFECT_SEND, MSG_HEALTH));
@@ -845,8 +852,6 @@ static void a_write_that_has_waited_through_a_pause_does_not_waive_the_lease(voi
 {
     struct event waiting = {.kind = EVENT_TICK, .log_wait_us = SECOND};
     (void)state;
-    r.lease_ms = 1200;
-    r.understands = UNDERSTANDS_ALL;
     begin(REPLICA_FULL, REPLICA_FULL);
     r.now_us += SECOND;
     step(&waiting);
@@ -862,8 +867,6 @@ static void an_answer_that_has_waited_through_a_pause_does_not_waive_the_lease(v
 {
     struct msg *answer = msg_new(MSG_LEASE, NULL);
     (void)state;
-    r.lease_ms = 1200;
-    r.understands = UNDERSTANDS_ALL;
     begin(REPLICA_FULL, REPLICA_FULL);
     answer->lease = (struct msg_lease){.map = 1, .sent_us = r.now_us};
     r.now_us += SECOND / 100;
@@ -882,8 +885,6 @@ static void a_slow_disk_is_written_again_until_it_is_fast(void **state)
 {
     struct event slow = {.kind = EVENT_TICK, .log_wait_us = SECOND / 2};
     (void)state;
-    r.lease_ms = 1200;
-    r.understands = UNDERSTANDS_ALL;
     begin(REPLICA_OUT, REPLICA_FULL);
     step(&slow);
     wait_us(LEASE_ASK_US);
@@ -899,7 +900,6 @@ static void a_full_disk_is_tested_with_a_write(void **state)
 {
     struct event full = {.kind = EVENT_TICK, .disk_full = true};
     (void)state;
-    r.lease_ms = 1200;
     begin(REPLICA_OUT, REPLICA_FULL);
     step(&full);
     wait_us(4 * SECOND);
@@ -983,6 +983,7 @@ static void a_round_of_another_donor_waits_for_what_is_in_doubt(void **state)
     struct msg *m = msg_new(MSG_FILL_ASK, NULL);
     m->fill_ask =
         (struct msg_fill_ask){.request = 7, .map = 2, .from = 1, .to = hlc_from_ms(BASE_MS + 3000)};
+    grant_lease();
     clear();
     receive(OTHER, m);
     store_all();
@@ -1063,6 +1064,7 @@ static void the_last_part_waits_for_what_began_under_an_older_map(void **state)
     struct tx_head older = prepare(1, 1);
     adopt(2, REPLICA_FULL, REPLICA_JOINING);
     prepare(2, 2);
+    grant_lease();
     assert_false(gives_last_part());
     commit(&older);
     assert_true(gives_last_part());
@@ -1070,11 +1072,9 @@ static void the_last_part_waits_for_what_began_under_an_older_map(void **state)
 
 /* ---- readers during a move ---- */
 
-static void begin_with_leases(enum replica_state self, enum replica_state other)
+static void begin_reading(enum replica_state self, enum replica_state other)
 {
-    r.lease_ms = 1000;
     begin(self, other);
-    r.lease_ms = 0;
     r.begins = 0;
 }
 
@@ -1096,7 +1096,6 @@ static void a_donor_begins_no_round_before_its_first_lease(void **state)
 {
     (void)state;
     struct msg *ask = msg_new(MSG_FILL_ASK, NULL), *lease = msg_new(MSG_LEASE, NULL);
-    r.lease_ms = 1200;
     begin(REPLICA_FULL, REPLICA_OUT);
     adopt_with(2, (struct map_replica){.state = REPLICA_FULL, .ts = hlc_from_ms(BASE_MS)},
                (struct map_replica){.state = REPLICA_COPYING});
@@ -1150,7 +1149,7 @@ static void a_former_replica_serves_only_the_time_in_which_it_was_in_sync(void *
     (void)state;
     const hlc_ts synced = hlc_from_ms(1), left = hlc_from_ms(BASE_MS), cut = left - 100;
     const struct map_replica full = {.state = REPLICA_FULL}, out = {.ts = left};
-    begin_with_leases(REPLICA_FULL, REPLICA_FULL);
+    begin_reading(REPLICA_FULL, REPLICA_FULL);
     assert_false(history_serves_feed_from(synced));
     adopt_with(2, (struct map_replica){.state = REPLICA_LEAVING, .ts = left}, full);
     adopt_with(3, out, full);
@@ -1174,7 +1173,7 @@ static void a_watch_from_before_a_copy_of_all_keys_is_behind(void **state)
     (void)state;
     const hlc_ts copied = hlc_from_ms(BASE_MS);
     const struct map_replica full = {.state = REPLICA_FULL};
-    begin_with_leases(REPLICA_FULL, REPLICA_FULL);
+    begin_reading(REPLICA_FULL, REPLICA_FULL);
     adopt_with(2, (struct map_replica){.state = REPLICA_COPYING}, full);
     give(asks()->request, copied);
     store_all();

@@ -196,10 +196,9 @@ static void start(void)
     assert_true(r.standing.body == NULL || participant_restore(r.p, &r.standing));
     participant_start(r.p, r.now_us, BASE_MS + r.now_us / 1000, &r.effects);
     for (int node = SELF; node < SELF + r.map->placement[0].replicas; node++)
-        step((struct event){.kind = EVENT_PEER_UP,
-                            .peer = {.node = (node_id)(node == SELF ? HOME : node),
-                                     .incarnation = 5,
-                                     .understands = UNDERSTANDS_ALL}});
+        step((struct event){
+            .kind = EVENT_PEER_UP,
+            .peer = {.node = (node_id)(node == SELF ? HOME : node), .incarnation = 5}});
     pass_ms(200);
 }
 

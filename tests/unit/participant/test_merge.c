@@ -15,6 +15,7 @@
 #include "lib/protocol/map.h"
 #include "participant/core/core.h"
 #include "participant/core/record.h"
+#include "tests/unit/participant/lease_fixture.h"
 
 #define BASE_MS     UINT64_C(1700000000000)
 #define SECOND      UINT64_C(1000000)
@@ -121,11 +122,17 @@ static void *granted(void *arg)
 
 /* ---- events ---- */
 
+static bool not_shared(void *, const struct claim *)
+{
+    return false; /* Each master commits by itself. */
+}
+
 static void step(struct event *e)
 {
     e->now_us = r.now_us;
     e->wall_ms = BASE_MS + r.now_us / 1000;
     participant_step(r.p, e, &r.effects);
+    serve_leases(r.p, &r.effects, e);
 }
 
 static void receive(node_id from, struct msg *m)
@@ -197,7 +204,8 @@ static int begin_with(struct map_placement shared, node_id gone)
                                              .part = part,
                                              .decided = decided,
                                              .release = release,
-                                             .granted = granted};
+                                             .granted = granted,
+                                             .shared = not_shared};
     struct map map = {.placements = 1, .placement = &shared};
     map.closed_at[gone] = gone != 0;
     const struct participant_config config = {.self = SELF,
@@ -208,6 +216,7 @@ static int begin_with(struct map_placement shared, node_id gone)
                                               .in_doubt_timeout_ms = 1000,
                                               .retention_ms = 3600000,
                                               .clock_ahead_ms = 5000,
+                                              .lease_ms = LEASE_MS_DEFAULT,
                                               .txid_skew_ms = 300000,
                                               .seed = 1};
     struct event up = {.kind = EVENT_PEER_UP, .peer = {.node = OTHER, .incarnation = 5}};
@@ -220,6 +229,8 @@ static int begin_with(struct map_placement shared, node_id gone)
     participant_restored(r.p, hlc_from_ms(BASE_MS), WATERMARK, 0);
     participant_merged(r.p, OTHER, 7);
     participant_start(r.p, r.now_us, BASE_MS, &r.effects);
+    step(&up);
+    up.peer.node = HOME;
     step(&up);
     return 0;
 }

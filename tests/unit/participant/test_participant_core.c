@@ -15,6 +15,7 @@
 
 #include "participant/core/core.h"
 #include "participant/core/record.h"
+#include "tests/unit/participant/lease_fixture.h"
 
 #define SECOND       UINT64_C(1000000)
 #define BASE_MS      UINT64_C(1700000000000) /* the wall clock at now_us = 0 */
@@ -139,6 +140,7 @@ static void step(struct event *e)
     e->now_us = r.now_us;
     e->wall_ms = wall_ms();
     participant_step(r.p, e, &r.effects);
+    serve_leases(r.p, &r.effects, e);
 }
 
 /* From a node, or (0) from the client. */
@@ -192,7 +194,8 @@ static void create(void)
                                              .restore = restore_claim,
                                              .decided = decided,
                                              .release = release,
-                                             .granted = granted};
+                                             .granted = granted,
+                                             REPLICATED_KEYS};
     struct participant_config config = {.self = SELF,
                                         .incarnation = INCARNATION,
                                         .coordinators = 3,
@@ -200,6 +203,7 @@ static void create(void)
                                         .in_doubt_timeout_ms = 1000,
                                         .retention_ms = RETENTION_MS,
                                         .clock_ahead_ms = 5000,
+                                        .lease_ms = LEASE_MS_DEFAULT,
                                         .seed = 1};
     memset(&r, 0, sizeof r);
     effects_init(&r.effects);
@@ -766,12 +770,12 @@ static void every_event_takes_a_few_old_transactions_out_of_memory(void **state)
     struct event e = {.kind = EVENT_TICK};
     (void)state;
     begin();
-    wait_us(SECOND / 2);
+    wait_us(350000); /* They grow old between two lease requests, which are events too. */
     for (uint32_t i = 0; i < 5; i++) {
         struct txid t = id_at(BASE_MS, i);
         receive(HOME, decide_msg(&t, aborted(ASSENT_CONFLICT)));
     }
-    wait_us(120 * SECOND + SECOND / 4);
+    wait_us(120 * SECOND + SECOND / 5);
     assert_int_equal(stats().in_memory, 5);
     for (uint32_t left = 5; left > 0;) {
         step(&e);

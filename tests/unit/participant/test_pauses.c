@@ -98,8 +98,7 @@ static void start_machines(node_id standby)
     testbed_open(&(struct layout){.coordinators = COORDINATORS,
                                   .seat = {FIRST_OWNER, standby},
                                   .txid_skew_ms = 1000,
-                                  .retention_ms = 60000,
-                                  .lease_ms = 1200},
+                                  .retention_ms = 60000},
                  &hooks, true);
     for (int i = 0; i < rig.cluster->nodes; i++)
         machine_start(rig_machine(rig.cluster->node[i].id));

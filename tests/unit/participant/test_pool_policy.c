@@ -294,7 +294,7 @@ static int the_pool_shrinks_when_the_server_fills(void)
 static int participants_that_grow_together_leave_the_reserve(void)
 {
     open_range(0, 1);
-    EXPECT(count(97, 26, 26)->notices.len == 0);
+    EXPECT(!count(97, 26, 26)->lacks_connections);
     submit_many(JOB_COMMIT, 100);
     EXPECT(assign() == 1 && open_wanted() == 2);
     return 0;
@@ -319,8 +319,9 @@ static int an_old_count_allows_one_connection_which_counts_again(void)
 static int a_decision_gets_a_connection_on_a_full_server(void)
 {
     open_range(0, 1);
-    const struct writer *notices = &count(97, 90, 30)->notices;
-    EXPECT(memmem(notices->data, notices->len, "max_connections to at least 174", 31) != NULL);
+    const struct scan_job *scan = count(97, 90, 30);
+    EXPECT(scan->lacks_connections &&
+           strstr(scan->connection_advice, "max_connections to at least 174") != NULL);
     submit_many(JOB_RUN, 5);
     EXPECT(assign() == 1 && open_wanted() == 0);
     submit(JOB_COMMIT);

@@ -71,7 +71,7 @@ static void next_call(void)
 
 static void connect_to(node_id node)
 {
-    step((struct event){.kind = EVENT_PEER_UP, .peer = {node, 1, .understands = UNDERSTANDS_ALL}});
+    step((struct event){.kind = EVENT_PEER_UP, .peer = {node, 1}});
 }
 
 /* Both have answered a call. */

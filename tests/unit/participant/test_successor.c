@@ -92,8 +92,7 @@ static void start(enum server_flavour flavour, enum mutant mutant)
                                   .coordinators = COORDINATORS,
                                   .seat = {FIRST_OWNER, STANDBY},
                                   .txid_skew_ms = 1000,
-                                  .retention_ms = 600000,
-                                  .lease_ms = 1200},
+                                  .retention_ms = 600000},
                  &hooks, true);
     for (int i = 0; i < rig.cluster->nodes; i++)
         machine_start(rig_machine(rig.cluster->node[i].id));

@@ -12,6 +12,7 @@
 
 #include "lib/base/prng.h"
 #include "participant/core/core.h"
+#include "tests/unit/participant/lease_fixture.h"
 
 #define BASE_MS UINT64_C(1700000000000)
 #define SELF    11
@@ -142,6 +143,7 @@ static void step(struct event *e)
     e->now_us = r.now_us;
     e->wall_ms = BASE_MS + r.now_us / 1000;
     participant_step(r.p, e, &r.effects);
+    serve_leases(r.p, &r.effects, e);
 }
 
 static void create(void)
@@ -155,7 +157,8 @@ static void create(void)
                                              .restore = restore,
                                              .decided = decided,
                                              .release = release,
-                                             .granted = granted};
+                                             .granted = granted,
+                                             REPLICATED_KEYS};
     struct participant_config config = {.self = SELF,
                                         .incarnation = ++r.incarnation,
                                         .coordinators = 3,
@@ -163,6 +166,7 @@ static void create(void)
                                         .in_doubt_timeout_ms = 1000000,
                                         .retention_ms = 3600000,
                                         .clock_ahead_ms = 5000,
+                                        .lease_ms = LEASE_MS_DEFAULT,
                                         .changes_max = r.changes_max,
                                         .seed = 1};
     r.p = participant_new(&config, &resource);

@@ -41,18 +41,15 @@ static void what_a_node_says_is_judged(void **state)
     } cases[] = {
         {P1, WELL, NULL},
         {C2, "", NULL},
-        {P1, "in_doubt 0\n", "advice: p1 runs an earlier version"},
         {P1, "\nversion 9.9" WELL, "advice: p1 runs 9.9"},
         {P1, "\nversion 1.2.3+dev.0123abcd" WELL, "advice: p1 runs 1.2.3+dev.0123abcd, but"},
         {P1, "disk_free_bytes 999999999" WELL, "advice: p1 has 953 of 9536 MiB"},
         {C1, "disk_free_bytes 0" WELL, "problem: c1 has 0 of"},
         {P1, "storage_stalled_ms 4999" WELL, NULL},
         {P1, "storage_stalled_ms 5000" WELL, "problem: the disk of p1"},
-        {C1, "\nvotes.5 100 1 1 3000000" WELL, "advice: p2 takes 30 ms"},
-        {C1, "\nvotes.5 100 3000000 3000000 1" WELL, NULL},
         {P1, "recent_votes 100\nrecent_votes_sync_us 3000000" WELL, "advice: p1 takes 30 ms"},
         {P1, "recent_votes 0\nrecent_votes_sync_us 0" WELL, NULL},
-        {C1, "\nvotes.5 2 1 1 3000000" WELL, NULL},
+        {P1, "recent_votes 2\nrecent_votes_sync_us 3000000" WELL, NULL},
         {P1, "file_system 16914836" WELL, "problem: the data directory of p1 is on tmpfs"},
         {P1, "file_system 2435016766" WELL, "advice: the data directory of p1 is on btrfs"},
         {P1, "clients_max 700" WELL, "advice: p1 may open files for 700"},
@@ -78,9 +75,6 @@ static void the_layout_is_judged(void **state)
 {
     struct cluster *c = cluster_with(0, "p1, p2");
     (void)state;
-    c->lease_ms = 0;
-    assert_finds(c, P1, WELL, "advice: without 'lease'");
-    c->lease_ms = 1200;
     c->node[1].datacenter = c->node[0].datacenter;
     assert_finds(c, P1, WELL, "advice: a majority of the coordinators is in d1");
     cluster_free(c);

@@ -117,7 +117,6 @@ static void a_node_that_is_down_is_no_impairment(void **state)
     assert_string_equal(diagnose(UP "silent.6 1100\n", UP, UP), "");
     const char *lost = UP "unheard.3 9000\nsilent.6 9000\n";
     assert_string_equal(diagnose(lost, lost, DOWN), "");
-    assert_string_equal(diagnose(lost, "map 1\n", DOWN), ""); /* an older release */
 }
 
 static void a_cut_link_is_reported_once_from_either_side(void **state)

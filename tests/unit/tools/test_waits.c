@@ -188,6 +188,9 @@ static void a_node_can_stop_only_if_others_can_do_its_work(void **state)
 {
     (void)state;
     struct map_placement *all = &w.map->placement[0];
+    assert_obstacle(0, "c1 is not heard by every coordinator");
+    for (int i = 0; i < 3; i++)
+        says(i, "peer.1 9 0\npeer.2 9 0\npeer.3 9 0\npeer.4 9 0\npeer.5 9 0");
     assert_obstacle(0, "");
     assert_obstacle(1, "");
     assert_obstacle(5, "");
@@ -219,7 +222,8 @@ static void who_has_never_asked_for_a_lease_is_waited_for(void **state)
     says(1, "unleased.5 1");
     assert_waits(NULL, NULL); /* the third one can drop it */
     says(2, "unleased.5 1");
-    assert_waits("no lost replica is dropped until p2 has asked for a lease once", "start it");
+    assert_waits("no lost replica is dropped until p2 has asked for a lease once",
+                 "start or upgrade it");
 
     /* The keys of a participant that runs without leases are not lost. */
     for (int i = 0; i < 3; i++)
