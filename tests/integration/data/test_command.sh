@@ -176,8 +176,8 @@ check 'and written by hand on Windows it is as good' 0 '^late-p' '' node init --
 
 check 'init makes the cluster of this test' 0 'assent up' '' init c --base-port "$port"
 verdict 'lost replicas will be dropped in it' "$(grep -q '^  lease: 1200ms$' c/cluster.yaml; echo $?)"
-# But not at first: a part of this test is about a cluster that waits for them.
-sed -i '/^  lease: /d; /prefix: ._txn/,/writes: majority/d' c/cluster.yaml
+# The checks below read every key at each replica, which a majority prefix does not allow.
+sed -i '/prefix: ._txn/,/writes: majority/d' c/cluster.yaml
 verdict 'keys are for the owner only' "$([ "$(stat -c %a c/app.key c/dc1-c/node.key | sort -u)" = 600 ]; echo $?)"
 export ASSENT_CLUSTER=$work/c/cluster.yaml
 
@@ -212,7 +212,7 @@ sed 's/epoch: 1/epoch: 2/; s/clock-ahead: 5s/clock-ahead: 6s/' c/cluster.yaml >c
 check 'apply says what cannot change, and what to do' 64 '' 'epoch is 2 in this file and 1 in the cluster: write 1' \
     apply changed.yaml --yes
 sed -i 's/epoch: 2/epoch: 1/' changed.yaml
-check 'and that a cluster must be made for it' 78 'clock-ahead' "write 'lease: 1200ms' under 'times'" apply changed.yaml --yes
+check 'and what would change' 0 'clock-ahead 6s instead of 5s' '' apply changed.yaml --dry-run
 cp c/cluster.yaml same.yaml
 check 'a file that says the same changes nothing' 0 '^nothing to change' '' apply same.yaml
 
@@ -408,14 +408,14 @@ soon 'status shows the participant that is gone' \
     sh -c "'$bin/assent' status --timeout 1s | grep -q '^dc3-p .*not reachable'"
 check 'a replica less: reads go on' 0 '^one$' '' get after
 check 'its own copy is unreachable' 69 '' 'dc3-p' get after --at dc3 --timeout 500ms
-check 'writes to all replicas are not possible, and say so' 69 '' 'dc3-p' put after two --timeout 1s
-check 'writes elsewhere are' 0 '^committed' '' put dc1/after two
+soon 'writes continue once it is dropped' "$bin/assent" put after two --timeout 1s
+check 'so do writes elsewhere' 0 '^committed' '' put dc1/after two
 check 'up of all its nodes says which of them run' 64 '' 'c: already running: dc2-c, dc3-c, dc1-p, dc2-p: .*--only' up c
 first_up=$up_pid
 start_up --only dc3-p --only dc1-c
 soon 'up --only starts them again' grep -q 'ready: 2 nodes' up.log
 soon 'and all is as before' "$bin/assent" put after three --timeout 1s
-check 'what was committed is there' 0 '^three$' '' get after --at dc3
+soon 'what was committed is there' sh -c "'$bin/assent' get after --at dc3 --timeout 1s | grep -qx three"
 
 # ---- the outcome is unknown while no quorum is reached ----
 
@@ -454,7 +454,10 @@ check 'the map is known while a coordinator runs' 69 '' 'map: no coordinator of'
 
 # ---- a map that changes ----
 
-sed -i 's/^times:/times:\n  lease: 1200ms/' c/cluster.yaml
+# A new cluster keeps its first map, unless it has a majority prefix to convert.
+rm -r c
+check 'init makes the cluster again' 0 'assent up' '' init c --base-port "$port"
+sed -i '/prefix: ._txn/,/writes: majority/d' c/cluster.yaml
 start_up --only dc1-c --only dc1-p --only dc2-c --only dc2-p
 soon 'status says for whom dropping waits' \
     sh -c "'$bin/assent' status | grep -q 'no lost replica is dropped until dc3-p'"
