@@ -41,7 +41,9 @@ class Access(Case):
 
     def test_tokens_are_needed_and_read_again_on_sighup(self) -> None:
         file, old, new = WORK / "tokens", fresh(), fresh()
-        file.write_bytes(f"# saved on Windows\r\n\r\n {old} \r\n".encode("utf-16"))
+        file.write_text(old, "utf-16")
+        self.does_not_start(78, "iconv", f"--tokens={file}")
+        file.write_bytes(f"# saved on Windows\r\n\r\n {old} \r\n".encode("utf-8-sig"))
         gateway = self.gateway(f"--tokens={file}")
         url = gateway.url + "/v1/version"
         self.fails(gateway.txn([put("k", "")]), 401, "no token")

@@ -103,7 +103,7 @@ static const struct plain {
     {"timestamps_ahead_seconds", NODE_FIELD_timestamps_ahead_ms, MS,
      "How far timestamps are ahead of the coordinators' clocks; 0 within the allowed skew."},
     {"lease_held", NODE_FIELD_has_lease, 1,
-     "1 if the participant holds a lease or the cluster does not use leases."},
+     "1 if the participant holds a lease."},
     {"copied_bytes_total", NODE_FIELD_copied_bytes, 1, "Bytes copied from other replicas."},
     {"map_number", NODE_FIELD_map, 1,
      "Number of the cluster map that is active at this coordinator."},
