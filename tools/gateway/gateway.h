@@ -33,10 +33,10 @@ struct gateway {
     struct {
         uint64_t loaded, seen;
     } tokens, certificate;
-    uint64_t overloaded_until_ms; /* By uv_now(). It has recently turned a request away. */
-    uint64_t next_report_ms;      /* By uv_now(). It may then tell the nodes of a refusal. */
+    uint64_t overloaded_until_ms;  /* By uv_now(). It has recently turned a request away. */
+    uint64_t next_report_ms;       /* By uv_now(). It may then tell the nodes of a refusal. */
     uint64_t next_outdated_log_ms; /* By uv_now(). It may then log an outdated package. */
-    bool revoked;                 /* It has logged that the cluster refuses its key. */
+    bool revoked;                  /* It has logged that the cluster refuses its key. */
     struct monitor *monitor;
     struct writer top_requests; /* It has pointers to the requests that wait for /top.json. */
     struct exporter *exporter;  /* It is NULL unless spans are exported. */

@@ -4,7 +4,7 @@ import { monotonicMs } from "./clock.js";
 import { currentInner } from "./context.js";
 import { Database } from "./databases.js";
 import { mysql } from "./dialects.js";
-import { Aborted, Mixed, Refused, Unknown, failures, invalid, warn, withoutEffect } from "./errors.js";
+import { Aborted, Mixed, Refused, Unknown, invalid, warn, withoutEffect } from "./errors.js";
 import { Guard } from "./guard.js";
 import { isUndone } from "./inner.js";
 import { Overlap } from "./overlap.js";

@@ -33,7 +33,7 @@ KEYS = os.environ.get("MEMBER_KEYS")  # If it is set, each member also writes a 
 SQL_ERRORS, HTTP_ERRORS = (psycopg2.Error, pymysql.Error), (OSError, http.client.HTTPException)
 TIMEOUT = os.environ.get("MEMBER_TIMEOUT", "20s")
 SIZE = 8
-# The evidence of a generated id expires after a minute. An id with this suffix counts as chosen, and keeps its evidence.
+# The evidence of a generated id expires after a minute. An id with this suffix has no time, and keeps it.
 CHOSEN = "-chosen"
 suffixes = itertools.cycle(["", CHOSEN] if os.environ.get("CHOSEN_IDS") else [""])
 sessions = {}

@@ -9,7 +9,7 @@
 
 struct preferences {
     enum combine combine;
-    bool next_names; /* The answer to a commit should name the branches of the next one. */
+    bool next_names;     /* The answer to a commit should name the branches of the next one. */
     bool brief_evidence; /* The caller has generated the id, so its rows may be deleted early. */
 };
 

@@ -33,7 +33,8 @@ bool compatibility_check(struct request *r, struct refusal *no)
     if (text == NULL)
         return true;
     if (!number_parse(bytes_of_text(text), &number) || number < 0)
-        return refuse_invalid(no, "the header " COMPATIBILITY_HEADER " must be a number, such as %d",
+        return refuse_invalid(no,
+                              "the header " COMPATIBILITY_HEADER " must be a number, such as %d",
                               PROTOCOL_NUMBER);
     if (number > PROTOCOL_NUMBER)
         return refuse(no, 400, "OUTDATED_GATEWAY",
