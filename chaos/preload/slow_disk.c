@@ -1,6 +1,6 @@
 /* A library for LD_PRELOAD that delays or blocks a process's durable writes: fsync, fdatasync, and
  * pwrite to a file opened with O_DSYNC. It needs no support from the daemon, so it also works with
- * the daemons of earlier releases. */
+ * the daemons of the latest release. */
 #include "chaos/preload/slow_disk.h"
 
 #include <fcntl.h>

@@ -44,4 +44,4 @@ chaos-databases: with-servers ## long: run a bank over PostgreSQL, MariaDB, MySQ
 	@$(call install-missing,git curl jq python3-psycopg2 python3-pymysql)
 	@rm -rf chaos-runs/databases chaos-runs/takeovers chaos-runs/points && mkdir -p chaos-runs
 	set -e; for each in databases takeovers points; do tests/chaos/run $(BUILD) $$each chaos-runs/$$each; done
-	ORDERS=200 RELEASE='24ae6015 0.2.0' bash tests/integration/database/test_disasters.sh $(BUILD)
+	ORDERS=200 bash tests/integration/database/test_disasters.sh $(BUILD)

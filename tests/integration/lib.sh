@@ -317,7 +317,6 @@ framed() {
 
 # cluster_make NAME [assent init's options]: a new cluster in $cluster; its nodes in nodes, role.
 # It is the cluster that users get, except that doubt ends sooner, because the tests wait for it.
-# `leases=0` gives a cluster without leases, for the tests of such clusters.
 cluster_make() {
     local name=$1
     shift
@@ -329,7 +328,6 @@ cluster_make() {
         finish
     }
     sed -i 's/in-doubt-timeout: .*/in-doubt-timeout: 200ms/' "$cluster/cluster.yaml"
-    [ "${leases-}" != 0 ] || { receipts_unplace && sed -i '/^  lease: /d' "$cluster/cluster.yaml"; }
     cluster_nodes
 }
 

@@ -107,7 +107,7 @@ static bool had_one_slow_write(const struct coordinator *c)
            c->health.node[c->config.self].last.kind == TROUBLE_SLOW_DISK;
 }
 
-/* A slow participant is no reason to refuse, because an older client ignores DETOUR. */
+/* A slow participant is no reason to refuse, because it can still commit. */
 node_id routes_admit(struct coordinator *c, const struct event *e)
 {
     const struct participants *participants = &e->msg->commit.participants;

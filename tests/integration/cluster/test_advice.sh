@@ -226,14 +226,4 @@ told 'without any node, map --save refers to the data directories' '--data DIR' 
 follow 'assent map --save' 's|FILE|last.yaml|; s|DIR|local/dc2-p|'
 ok '  that is the active file' cmp last.yaml active.yaml
 
-# ---- a cluster without leases ----
-
-leases=0 cluster_make plain --datacenters 1
-start_all
-told 'doctor advises a lease' "write 'lease: 1200ms' under 'times'.*starting with the coordinators" 'assent doctor'
-sed -i "s/^times:/&\n  $(advised lease)/" "$ASSENT_CLUSTER"
-for node in "${nodes[@]}"; do stop "$node" && start "$node" && connected; done
-gone '  the advice is gone' lease 'assent doctor'
-sed 's/retention: .*/retention: 2h/' "$ASSENT_CLUSTER" >plain/next.yaml
-ok '  the cluster can change online' eventually assent apply --yes plain/next.yaml
 finish

@@ -219,16 +219,6 @@ ok 'so that the first writes are forgotten' eventually forgotten
 in_file more "s/\[dc1-p, dc2-p\]/[dc1-p, dc2-p, dc4-p]/; s/^datacenters:/&\n  - \"dc4\"/; $(new_node 7 dc4-p dc4)"
 begin_node dc4-p more
 # again [VARIABLE=VALUE]: dc2-p is started anew, and every coordinator has its hello
-again() {
-    local dc
-    kill9 dc2-p
-    start dc2-p "$@"
-    for dc in dc1 dc2 dc3; do eventually at $dc put dc2/x y >/dev/null 2>&1; done
-}
-again ASSENT_TEST_UNDERSTANDS=255
-fails 'no master is added while a node could not follow' 78 'upgrade dc2-p first.*no master can be added' applies more
-again
-
 adds dc2 &
 adding=$!
 children+=($adding)

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Procedures of the guides in docs/guides, typed as they stand there: tables, a datacenter more, a prefix that moves, a lost
-# disk, other times, another key, a failover, a coordinator replaced without leases.
+# disk, other times, another key, a failover.
 #
 #     tests/integration/cluster/test_procedures.sh BUILD_DIR
 . "$(dirname "$0")/../lib.sh"
@@ -117,21 +117,4 @@ connected
 ok 'leftovers' follow failover 'Review divergent writes'
 stop_all
 
-# ---- without leases ----
-
-rm -r local
-starts=()
-leases=0 cluster_make local
-start_all
-ok 'a cluster without leases commits' assent put everywhere 1
-settled
-kill9 dc3-c
-stop_all
-sed -i 's/epoch: 1/epoch: 2/; /- id: 3$/,+6{s/id: 3/id: 9/; s/dc3-c/dc3-c2/; s/"[0-9a-f]\{64\}"/new/}' local/cluster.yaml
-ok 'another coordinator is made' follow reconfigure 'Replace a node in a cluster without leases'
-cluster_nodes
-start_all
-kill9 dc1-c
-ok 'and takes part' assent add everywhere 1
-stop_all
 finish

@@ -132,7 +132,7 @@ ok 'the cluster commits again' write put k 3 , put n/k 3
 ok 'it has kept the newer cluster file' says "^'n/'" map
 stop_all
 
-leases=0 cluster_make static --coordinators 1
+cluster_make single --coordinators 1
 start_all
 write put dc2/k 1
 snapshot dc1-c dc2-p
@@ -140,9 +140,9 @@ txn put dc1/k 2 , put dc2/k 2
 settled
 roll_back dc2-p
 accept_loss dc2-p
-ok 'without leases, a participant continues' eventually reads 1 dc2/k
+ok 'with one coordinator, a participant continues' eventually reads 1 dc2/k
 roll_back dc1-c
 accept_loss dc1-c
-is 'the only coordinator does not call the lost commit aborted' "$(outcome_of "$txid")" expired
+is 'the only coordinator does not call the lost commit aborted' "$(outcome_of "$txid")" pending
 ok 'it commits again' write put dc1/k 3 , put dc2/k 3
 finish

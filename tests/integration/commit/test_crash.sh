@@ -206,8 +206,10 @@ worker() {
     local line number=0 cases
     coordinators=$1
     cases=$cases_both$([ "$coordinators" = 1 ] && echo "$cases_0" || echo "$cases_1")
-    # With leases, the map that drops a dead participant would decide some cases instead of the commit protocol.
-    leases=0 cluster_make "f$coordinators" --coordinators "$coordinators"
+    cluster_make "f$coordinators" --coordinators "$coordinators"
+    # A map that dropped a dead replica would decide some cases in place of the step that they test.
+    receipts_unplace
+    sed -i 's/^  - prefix: ""$/&\n    min-replicas: 3/' "$cluster/cluster.yaml"
     start_all || report 1 'the cluster starts'
     : >"$WORK/told"
     while read -r line; do

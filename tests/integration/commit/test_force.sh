@@ -1,12 +1,15 @@
 #!/usr/bin/env bash
-# The only coordinator of a cluster without leases: away, and back with the opposite of what was forced; then lost for
+# The only coordinator: away, and back with the opposite of what was forced; then lost for
 # good, while a participant is away. And what the doctor finds on real nodes.
 #
 #     tests/integration/commit/test_force.sh BUILD_DIR
 . "$(dirname "$0")/../lib.sh"
 . "$(dirname "$0")/night.sh"
 
-leases=0 cluster_make local --coordinators 1
+cluster_make local --coordinators 1
+# The transactions stay in doubt only while no map drops a replica that is away.
+receipts_unplace
+sed -i 's/^  - prefix: ""$/&\n    min-replicas: 3/' local/cluster.yaml
 sed -i 's/in-doubt-timeout: .*/in-doubt-timeout: 10m/' local/cluster.yaml
 fails 'with no node there nothing is said to be well' 69 'no node answers' assent indoubt
 start_all
@@ -23,10 +26,19 @@ kill -9 $client
 ok 'a transaction is in doubt' eventually in_doubt 1
 fails 'it is not forced while the coordinator answers' 1 'refused: a majority' assent force "$id" abort --confirm "$id"
 kill9 dc1-c
-start dc2-p ASSENT_TEST_UNDERSTANDS=31
-eventually logged dc2-p daemon.listening
+# This stands for a node that is too old: it answers each preface with version 1 of the wire format.
+python3 -c 'import socket, sys
+server = socket.create_server(("127.0.0.1", int(sys.argv[1])))
+while True:
+    with server.accept()[0] as peer:
+        peer.recv(4096)
+        peer.send(bytes([3, 1]))' "$(address_of dc2-p | cut -d : -f 2)" &
+old_node=$!
+children+=("$old_node")
+ok 'status names the release that an old node needs' eventually says '^dc2-p .*upgrade .* to release 0\.6\.0' assent status
 fails 'nor past a node that cannot be asked' 69 'dc2-p runs and may know.*upgrade' assent force "$id" abort --confirm "$id"
-stop dc2-p
+kill $old_node
+wait $old_node
 start dc2-p
 eventually logged dc2-p daemon.listening
 fails 'nor to commit where one has not prepared' 1 'refused: dc2-p has not prepared' assent force "$id" commit --confirm "$id"
@@ -74,13 +86,12 @@ stop dc1-c
 step cp
 mark_lost dc1-c
 assent node init --cluster local/next.yaml dc1-c >/dev/null
-fails 'a rescue needs leases' 78 "write 'lease: 1200ms'" step 'assent rescue'
 stop_all
-sed -i 's/in-doubt-timeout: .*/in-doubt-timeout: 200ms\n  lease: 1200ms/' local/cluster.yaml local/next.yaml
+sed -i 's/in-doubt-timeout: .*/in-doubt-timeout: 200ms/' local/cluster.yaml local/next.yaml
 start dc1-p
 start dc2-p
 daemon_file=local/next.yaml start dc1-c
-ok 'with these no coordinator need be left' eventually says 'done: ' assent rescue local/next.yaml --confirm local
+ok 'no coordinator need be left for a rescue' eventually says 'done: ' assent rescue local/next.yaml --confirm local
 ok 'the two that are there commit' eventually commits --cluster local/next.yaml put dc1/n 1 , put dc2/n 1
 start dc3-p
 eventually logged dc3-p daemon.listening

@@ -3,7 +3,7 @@
 # failovers of PostgreSQL and MariaDB, and a restore. All their answers are then compared with the tables.
 # After the upgrade, another application sends groups, and repeats their members when the receipts are lost.
 #
-#     [ORDERS=N] [SEED=N] [RELEASE='COMMIT VERSION'] test_disasters.sh BUILD_DIR
+#     [ORDERS=N] [SEED=N] test_disasters.sh BUILD_DIR
 # shellcheck disable=SC1091,SC2119,SC2154 # The sourced files set variables.
 . "$(dirname "$0")/../lib.sh"
 . "$(dirname "$0")/../databases.sh"
@@ -33,7 +33,7 @@ told() { awk -v answer="$1" '$2 == answer { print $1 }' "$WORK/answers" | sort -
 has_commits() { [ "$(told committed | wc -l)" -ge "$1" ]; }
 continues() { ok "new orders commit $1" eventually has_commits $(($(told committed | wc -l) + ${2:-${ORDERS:-25}})); }
 
-ok 'the release builds' build_release_with_databases || finish
+ok 'the release builds' build_release || finish
 old=$RELEASED/build/release
 servers_make
 for db in ledger shop; do $db 'CREATE TABLE item (number serial PRIMARY KEY, id varchar(40))'; done

@@ -21,9 +21,7 @@ for db in ledger shop; do $db "$(eventually warns "$db: another cluster" | sed '
 is 'the commands in the status end such transactions' "$(prepared)" ''
 
 fails 'only a database can be drained' 64 'no database' database drain dc1-p
-stop shop-2 && start shop-2 ASSENT_TEST_UNDERSTANDS=$(((1 << 20) - 1)) && eventually stands_by shop-2
-like 'and only after all nodes are upgraded' "$(database drain ledger 2>&1)" 'upgrade shop-2 first.*drained'
-stop shop-2 && start shop-2 && eventually stands_by shop-2
+eventually stands_by shop-2
 eventually stands_by ledger-2
 late=$("$ASSENT" branch ledger --within 1h)
 branch_prepare 'UPDATE account SET balance = 1' ledger --within 1h

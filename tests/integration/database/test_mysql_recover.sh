@@ -16,11 +16,11 @@ ok 'the cluster starts' start_all || finish
 for name in depot ledger; do ok "$name commits" eventually "$ASSENT" txn --timeout 2s sql "$name" 'SELECT 1'; done
 total() { depot 'SELECT sum(balance) FROM counter'; }
 
-# blocks_survive WHAT SECONDS: PACKAGE selects the folder of another release of the Python package.
+# blocks_survive WHAT SECONDS
 blocks_survive() {
     local committed rejected
     depot 'UPDATE counter SET balance = 0'
-    read -r committed rejected < <(WORK=$WORK PYTHONPATH=${PACKAGE:-clients/python} "$PYTHON" -B \
+    read -r committed rejected < <(WORK=$WORK PYTHONPATH=clients/python "$PYTHON" -B \
         "$(dirname "$0")/failing_blocks.py" "$gateway_url" "$2")
     ok "MySQL survives rollbacks beside $1" server_answers depot || finish
     ok '... of which there were some' test "$rejected" -gt 0
@@ -29,18 +29,7 @@ blocks_survive() {
 }
 
 gateway_start
-depot_root "SET GLOBAL general_log_file = '$WORK/depot/general.log', GLOBAL general_log = ON"
 blocks_survive "the participant's XA RECOVER" 4
-depot_root 'SET GLOBAL general_log = OFF'
-is "each XA RECOVER of the participant holds the lock of released packages" "$(awk '
-    /XA RECOVER/ && $2 in last { print (last[$2] ~ /GET_LOCK..assent-xa-recover/ ? "locked" : "unlocked") }
-    $3 == "Query" { last[$2] = $0 }' "$WORK/depot/general.log" | sort -u)" locked
-
-depot "DO GET_LOCK('assent-xa-recover', $DEADLINE), SLEEP(600)" 2>/dev/null &
-children+=($!)
-holder() { "$ASSENT" doctor 2>&1 | tr -s ' \n' ' ' | grep -oP 'session \K\d+(?= keeps the user lock)'; }
-ok 'doctor names a session that keeps the lock' eventually holder
-ok '... which can be ended' depot_root "KILL $(holder)"
 
 for _ in 1 2 3 4; do
     yes "$(printf 'XA RECOVER;%.0s' {1..100})//" |

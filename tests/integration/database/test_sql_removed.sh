@@ -63,7 +63,7 @@ ledger 'INSERT INTO gate DEFAULT VALUES'
 ok 'the other transaction aborts' eventually lists "shop has not confirmed the abort: $aborted" node remove shop shop-2 --dry-run
 
 run node remove shop shop-2 --yes
-like 'node remove refuses' "$said" '^status 64' "$commit_in_shop" 'give --abandon-calls' 'assent-xa-recover.*XA RECOVER'
+like 'node remove refuses' "$said" '^status 64' "$commit_in_shop" 'give --abandon-calls' 'XA RECOVER'
 is '... and prints no statements' "$(statements)" ''
 without shop >"$cluster/next.yaml"
 run apply --yes "$cluster/next.yaml"

@@ -16,8 +16,7 @@ if [ -n "${MYSQL_BIN-}" ]; then
     server_kill depot
     server_start depot --performance-schema=1
 fi
-# With leases, the coordinators would refuse or evict the nodes that must be slow here.
-leases=0 services_cluster c --database "ledger=$LEDGER" --database "shop=$SHOP" ${MYSQL_BIN:+--database "depot=$DEPOT"}
+services_cluster c --database "ledger=$LEDGER" --database "shop=$SHOP" ${MYSQL_BIN:+--database "depot=$DEPOT"}
 sed -i 's/in-doubt-timeout: .*/in-doubt-timeout: 1m/; s/call-timeout: .*/call-timeout: 60s/' "$ASSENT_CLUSTER"
 link=127.0.0.1:$((base_port + 30))
 mkfifo "$WORK/link"

@@ -25,15 +25,7 @@ cluster_make majority
 receipts_unplace
 cp "$cluster/cluster.yaml" "$WORK/base.yaml"
 echo "  - {prefix: 'm/', participants: [dc1-p, dc2-p, dc3-p]}" >>"$cluster/cluster.yaml"
-for node in dc1-c dc2-c dc3-c dc1-p dc2-p; do start $node; done
-start dc3-p ASSENT_TEST_UNDERSTANDS=2047
-connected && eventually all_leased
-
-like 'apply names a node that is too old' "$(apply_entry 'participants: [dc1-p, dc2-p, dc3-p], writes: majority')" \
-    'upgrade dc3-p first'
-kill9 dc3-p
-start dc3-p
-connected
+start_all && eventually all_leased
 
 kill9 dc3-p
 shows 'a lost replica is dropped before the conversion' "^WARNING: 'm/' is held by 2 of 3"

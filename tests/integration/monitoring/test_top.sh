@@ -4,21 +4,21 @@
 # shellcheck disable=SC1091,SC2119,SC2154,SC2317 # The sourced files set variables, and call these functions.
 . "$(dirname "$0")/../lib.sh"
 . tests/integration/gateway.sh
+. tests/integration/services/scripted.sh
 . tests/integration/monitoring/lib.sh
 . tests/integration/monitoring/explain.sh
 
 browser_start
-# A stalled disk holds the locks here. With leases, the coordinator would refuse the transactions that must wait for them.
-leases=0 cluster_make c --datacenters 2
+services_cluster c --datacenters 2
+sed -i 's/in-doubt-timeout: .*/in-doubt-timeout: 1m/; s/call-timeout: .*/call-timeout: 60s/' "$ASSENT_CLUSTER"
 for client in writer:write 'reader:read, write'; do
     sed -i "/^clients:/a\\  - {name: ${client%:*}, keys: [new], grants: [{prefix: dc1/, rights: [${client#*:}]}]}" "$ASSENT_CLUSTER"
     ok "the ${client%:*} has a key" "$ASSENT" client init "${client%:*}" || finish
 done
 export ASSENT_CLIENT=app
-start dc1-c
-start_stallable dc1-p
-start_stallable dc2-p
-ok 'the cluster starts' connected || finish
+service_start seats
+service_start rooms
+ok 'the cluster starts' start_all || finish
 as() { "$ASSENT" "$2" --client "$1" "${T[@]}" "${@:3}" 2>&1; }
 gateway_start --timeout 60s
 page 'the page opens' open "$gateway_url/"
@@ -32,18 +32,27 @@ fails 'the threshold is a duration' 64 'must be off, or a duration' "$BUILD/asse
 # ---- a lock that is held ----
 
 LABEL='<b>注文 №7' KEY=$'dc1/<i>\e[2J' LONG=dc1/$(printf 'k%.0s' {1..200})
-# A wait lasts less than a minute, so each group of checks has a new one.
+# A wait lasts less than a minute, so each group of checks has a new one. Only an older transaction waits for a lock, so
+# the refund begins first, and is held back by a conflict on another key.
+round=0
 contend() {
-    touch "$WORK/stall.dc1-p"
-    send "$LABEL" put "$KEY" 1 , put "$LONG" 1
-    eventually waits "$LABEL" disk
-    holder=$(jq -r '.waiting[0].txid' "$WORK/top")
-    send refund put "$KEY" 2
+    local gate=dc1/gate$((++round))
+    misbehave rooms prepare hang
+    misbehave seats prepare hang
+    send gate put "$gate" 1 , call rooms 1
+    eventually waits gate service
+    send refund put "$gate" 2 , put "$KEY" 2
+    eventually top_has "any(.keys[]; .blocker.key == \"$gate\")"
+    send "$LABEL" put "$KEY" 1 , put "$LONG" 1 , call seats 1
+    eventually waits "$LABEL" service
+    holder=$(jq -r --arg name "$LABEL" '.waiting[] | select(.label == $name).txid' "$WORK/top")
+    rm "$WORK/rooms/prepare"
+    receive gate
     eventually waits refund lock 1
     victim=$(jq -r '.waiting[] | select(.label == "refund").txid' "$WORK/top")
 }
 release() {
-    rm "$WORK/stall.dc1-p"
+    rm "$WORK/seats/prepare"
     receive "$LABEL"
     receive refund
 }
@@ -90,7 +99,7 @@ release
 explain "$victim"
 is 'the record keeps the holder' "$(explained '"\(.timeline[] | select(.kind == "lock").waits_for)"' | grep -c "$holder")" 1
 is 'no log has the key' "$(cat "$cluster"/*.log | grep -c 'dc1/<i>')" 0
-ok 'top has the slow participant' top_has '.participants[0] | .node == "dc1-p" and .max_us > 1e6' "${T[@]}"
+ok 'top has the slow participant' top_has '.participants[0] | (.node | test("seats|dc1-p")) and .max_us > 1e6' "${T[@]}"
 
 # ---- ids of the gateway ----
 
@@ -102,13 +111,13 @@ put order-2 '{"op": "check", "key": "a", "exists": false}' >/dev/null
 explain order-2
 is 'and of an abort' "$(explained '"\(.reason) \(.cause.kind)"')" 'CHECK_FAILED refused'
 like 'the gateway refuses a bad label' "$(put order-3 '{"op": "delete", "key": "a"}' -H 'Prefer: assent-label=%1b')" 'without control characters'
-touch "$WORK/stall.dc2-p"
-put order-4 '{"op": "delete", "key": "a"}' -H 'Assent-Label: stuck' >/dev/null &
+misbehave seats prepare hang
+put order-4 '{"op": "delete", "key": "a"}, {"op": "call", "service": "seats", "payload": 1}' -H 'Assent-Label: stuck' >/dev/null &
 request=$!
-eventually waits stuck disk
+eventually waits stuck service
 ok 'explain finds an id that has no receipt yet' eventually explain order-4 --timeout 1s
 is 'by its latest attempt' "$(explained .label)" stuck
-rm "$WORK/stall.dc2-p"
+rm "$WORK/seats/prepare"
 wait "$request"
 page 'the page takes an id' enter '#explained' order-4
 page 'and explains it' explains 'committed.*label stuck' 'dc2-p link'

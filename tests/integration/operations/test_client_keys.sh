@@ -173,17 +173,4 @@ ok 'and then the admin key' eventually assent client recover app --data local --
 ok 'which reads the data' eventually reads app.credentials
 stop_all
 
-# ---- without leases ----
-
-starts=()
-leases=0 cluster_make plain
-start_all
-fails 'without leases, the recovery says what to do' 78 "keys: .new.*assent client init" assent client recover app --data plain --yes
-assent put dc1/a 1 >/dev/null
-rm plain/app.key
-sed -i -E '/^clients:/,/admin:/s/"[0-9a-f]{64}"/new/' plain/cluster.yaml
-assent client init --cluster plain/cluster.yaml app >/dev/null
-for node in "${nodes[@]}"; do stop "$node" && start "$node"; done
-ok 'and that works' eventually reads plain/cluster.yaml
-stop_all
 finish

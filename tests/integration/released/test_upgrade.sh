@@ -6,7 +6,7 @@
 . "$(dirname "$0")/builds.sh"
 . "$(dirname "$0")/rolling.sh"
 
-ok 'the release builds' build_release_with_databases || finish
+ok 'the release builds' build_release || finish
 old=$RELEASED/build/release
 ASSENT=$old/assent cluster_make local
 BUILD=$old ok 'the released cluster starts' start_all || finish

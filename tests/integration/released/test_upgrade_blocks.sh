@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A rolling upgrade of the latest release, in the order of the upgrade guide, fails none of the blocks that its Python
-# package sends meanwhile. The chosen ids in its journals stay used. RELEASE='COMMIT VERSION' selects another release.
+# package sends meanwhile. The chosen ids in its journals stay used.
 # shellcheck disable=SC1091,SC2119,SC2154,SC2317 # The sourced files set variables, and functions are called by name.
 . "$(dirname "$0")/../lib.sh"
 . "$(dirname "$0")/../databases.sh"
@@ -9,7 +9,7 @@
 . "$(dirname "$0")/../owners.sh"
 . "$(dirname "$0")/builds.sh"
 
-ok 'the release builds' build_release_with_databases || finish
+ok 'the release builds' build_release || finish
 old=$RELEASED/build/release
 servers_make
 members_make
@@ -63,7 +63,5 @@ for i in 0 1; do
 done
 ids_stay_used "after the upgrade"
 check_transfers
-# The gateways of 0.4.0 fail blocks in a handover.
-[ -n "${RELEASE-}" ] ||
-    is 'no block has failed' "$(jq -r 'select(.status != "committed").message' "$WORK/members" | sort | uniq -c)" ''
+is 'no block has failed' "$(jq -r 'select(.status != "committed").message' "$WORK/members" | sort | uniq -c)" ''
 finish

@@ -22,7 +22,7 @@ passes() {
     for at in "${databases[@]}"; do BUILD=$3 start "$at$2" || return; done
 }
 
-ok 'the release builds' build_release_with_databases || finish
+ok 'the release builds' build_release || finish
 old=$RELEASED/build/release
 servers_make
 members_make

@@ -147,12 +147,8 @@ grant() {
     "$ASSENT" apply "${T[@]}" --yes "$cluster/next.yaml"
 }
 only_seats='{prefix: "", rights: [read, write, no-call]}, {prefix: "service:seats/", rights: [call]}'
-older=$((2 ** 15 - 1))
 fails 'a right that contradicts another is refused' 78 'both call and no-call' grant '{prefix: "", rights: [call, no-call]}'
 fails 'so is one that matches no service' 78 'matches no service' grant '{prefix: "seats", rights: [no-call]}'
-stop rooms && start rooms "ASSENT_TEST_UNDERSTANDS=$older" && txn "${T[@]}" call rooms 1
-fails 'the rights of calls need upgraded nodes' 78 'upgrade rooms first' grant "$only_seats"
-stop rooms && start rooms && txn "${T[@]}" call rooms 1
 fails 'calls are withheld from a client' 0 "clerk gets 'no-call'" grant "$only_seats"
 fails '... which can no longer call' 1 'clerk may not call this service' clerk txn call rooms 1
 ok '... except where a longer prefix allows it, and can write keys' clerk txn call seats 1 , put dc1/note 1

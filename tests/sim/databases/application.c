@@ -219,7 +219,7 @@ static void begin(void *unused)
     (void)unused;
     struct attempt *a = application_attempt(NULL);
     struct share *s = &a->share[LEDGER];
-    const bool shares_id = has(FLAKY) ? one_in(2) : has(STANDBYS) && !has(RELEASED) && fault(4);
+    const bool shares_id = has(FLAKY) ? one_in(2) : has(STANDBYS) && !has(UNNAMED) && fault(4);
     const int caller = shares_id ? (int)below(SHARED_IDS) : SHARED_IDS + 2 * world.attempts;
     const bool tagged = !has(POINTS) && !(has(FLAKY) && one_in(8));
     const uint64_t omitted = has(ONE_OWNER) ? below(6) : SIDES;

@@ -212,7 +212,7 @@ uint64_t operator_plan_takeovers(void)
     uint64_t at_us = 6 * SECOND_US;
     world.faults_from_us = at_us - SECOND_US;
     application_burst(SECOND_US / 2, SECOND_US / 4, 3);
-    if (has(RELEASED))
+    if (has(UNNAMED))
         testbed_after(SECOND_US, upgrade, rig_machine(FIRST_OWNER));
     for (int i = 1; i < SEATS; i++)
         testbed_after(3 * SECOND_US / 2, fill_seat, &bed.layout.seat[i]);

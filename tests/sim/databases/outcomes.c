@@ -21,7 +21,7 @@ static bool may_stay(const struct part *p)
         return txid_ms(&p->id) < hlc_to_ms(world.floor[p->side]) ||
                (p->restored && sql_is_branch(&p->id));
     return p->reused || may_be_stranded() ||
-           (has(RELEASED) && p->node == FIRST_OWNER &&
+           (has(UNNAMED) && p->node == FIRST_OWNER &&
             (!has(STANDBYS) || txid_ms(&p->id) <= world.upgraded_ms));
 }
 

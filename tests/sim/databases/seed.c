@@ -24,14 +24,14 @@ static const struct plan {
     {POINTS, DISKS},
     {POINTS, OVERLOAD},
     {REPLACES, ANY_REPLACEMENT | RESTARTS | DISKS | SABOTAGE},
-    {REPLACES | RELEASED, ANY_REPLACEMENT},
+    {REPLACES | UNNAMED, ANY_REPLACEMENT},
     {REPLACES | RETURNS, LOSES_TWO},
     {REPLACES | LOSES_TWO, RESTARTS},
     {REPLACES | OUTLASTS | LOSES_TWO, 0},
     {REPLACES | OUTLASTS | RESTARTS, 0},
     {STANDBYS, ANY_TAKEOVER},
     {STANDBYS | ON_COPY | SABOTAGE, 0},
-    {STANDBYS | RELEASED, ANY_TAKEOVER},
+    {STANDBYS | UNNAMED, ANY_TAKEOVER},
     {STANDBYS | BOUNCES, ANY_TAKEOVER},
     {GATEWAYS | STANDBYS, ANY_TAKEOVER | FAILS_OVER | BOUNCES | CALM},
     {GATEWAYS | REPLACES, ANY_REPLACEMENT | SABOTAGE | FAILS_OVER},
@@ -57,21 +57,21 @@ uint64_t latency_us(void)
     return 1 + below(fault(200) ? 300000 : one_in(8) ? 8000 : 1500);
 }
 
-/* Without standbys, the manifests are lost as if a released coordinator had passed them on. */
+/* Stored votes can lack their manifests, so the first owner's do until it restarts. */
 static void on_step(struct process *p, const struct event *e, struct effects *effects)
 {
-    const bool released = has(RELEASED) && p->id == FIRST_OWNER && world.upgraded_ms == 0;
+    const bool unnamed = has(UNNAMED) && p->id == FIRST_OWNER && world.upgraded_ms == 0;
     struct effect *effect;
     checks_stepped(p, e, effects);
     connections_check(p, e);
     TAILQ_FOREACH (effect, effects, link) {
         if (effect->kind != EFFECT_SEND)
             continue;
-        if (released) {
+        if (unnamed) {
             blob_unref(effect->msg->manifest);
             effect->msg->manifest = NULL;
         }
-        if (released && has(STANDBYS) && effect->msg->type == MSG_NAME_BOUND)
+        if (unnamed && has(STANDBYS) && effect->msg->type == MSG_NAME_BOUND)
             effect->to = addr_node(p->id); /* No connection leads there. */
         if (!has(ONE_OWNER) && effect->msg->type == MSG_VOTE && fault(25))
             nemesis_cut(p->id, effect->to.node, below(3 * SECOND_US));
@@ -267,12 +267,12 @@ void database_seed(uint64_t seed, FILE *out, struct run_result *result)
     world.features = plan->always | (world.features & (unsigned)below(UINT32_MAX));
     if (has(CALM) && has(STANDBYS))
         world.features = GATEWAYS | STANDBYS | BOUNCES | CALM;
-    if (seed / DATABASE_PLANS % 4 == 3 && !has(SERVICE | RELEASED))
+    if (seed / DATABASE_PLANS % 4 == 3 && !has(SERVICE | UNNAMED))
         world.features |= ORDERED;
     if (seed / DATABASE_PLANS % 8 == 7 && !has(SERVICE | ON_COPY))
         world.features |= LOCKS;
     if (seed / DATABASE_PLANS % 2 == 0 && has(SABOTAGE) && has(STANDBYS | REPLACES) &&
-        !has(RELEASED | FAILS_OVER))
+        !has(UNNAMED | FAILS_OVER))
         world.features |= HIDES;
     if (seed / DATABASE_PLANS % 8 == 5 &&
         !has(SERVICE | MEDDLES | FAILS_OVER | SABOTAGE | REPLACES))

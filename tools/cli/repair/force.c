@@ -68,7 +68,7 @@ static int judge(const struct command_call *call, const struct doubts *d, const 
         bool witness =
             node->role == ROLE_COORDINATOR || participants_index(&e->participants, node->id) >= 0;
         witness &= d->answer[i].status != ASSENT_CORRUPT; /* Its disk was restored. */
-        if (witness && unanswered_is_running(d->node, d->n, (size_t)i))
+        if (witness && unanswered_is_running(d->node, (size_t)d->cluster->nodes, (size_t)i))
             return command_fail(EX_UNAVAILABLE,
                                 "%s: refused: %s runs and may know the outcome, but did not "
                                 "report it (%s): try again, or stop that node",
