@@ -61,7 +61,8 @@ $(BUILD)/tests/unit/participant/test_wait_graph: $(addprefix $(BUILD)/planted/pa
 TESTBED_OBJECTS := $(patsubst %,$(BUILD)/tests/sim/%.o,sim rig config oracle chosen majority/standbys net trace machine client \
                      databases/memory_log databases/server databases/testbed) \
                    $(patsubst %.c,$(BUILD)/planted/%.o,$(call files,participant/database/adapter,*.c))
-$(addprefix $(BUILD)/tests/unit/participant/,test_pauses test_successor): $(TESTBED_OBJECTS)
+$(addprefix $(BUILD)/tests/unit/,participant/test_pauses participant/test_successor participant/test_busy_row \
+  clients/test_hot_key): $(TESTBED_OBJECTS)
 # cmocka 2 deprecates assertions whose replacements cmocka 1 does not have.
 $(BUILD)/tests/%.o: ALL_CFLAGS += $(call pkg-cflags,cmocka) -Wno-deprecated-declarations
 # Optimizing the code of the unit tests takes longer than it saves. Without optimization, GCC takes a sanitizer's own

@@ -35,19 +35,23 @@ LABEL='<b>注文 №7' KEY=$'dc1/<i>\e[2J' LONG=dc1/$(printf 'k%.0s' {1..200})
 # A wait lasts less than a minute, so each group of checks has a new one. Only an older transaction waits for a lock, so
 # the refund begins first, and is held back by a conflict on another key.
 round=0
-contend() {
+# queue_refund ARGUMENT...
+queue_refund() {
     local gate=dc1/gate$((++round))
     misbehave rooms prepare hang
     misbehave seats prepare hang
     send gate put "$gate" 1 , call rooms 1
     eventually waits gate service
-    send refund put "$gate" 2 , put "$KEY" 2
+    send refund put "$gate" 2 , "$@"
     eventually top_has "any(.keys[]; .blocker.key == \"$gate\")"
     send "$LABEL" put "$KEY" 1 , put "$LONG" 1 , call seats 1
     eventually waits "$LABEL" service
     holder=$(jq -r --arg name "$LABEL" '.waiting[] | select(.label == $name).txid' "$WORK/top")
     rm "$WORK/rooms/prepare"
     receive gate
+}
+contend() {
+    queue_refund put "$KEY" 2 , put dc1/refund 2
     eventually waits refund lock 1
     victim=$(jq -r '.waiting[] | select(.label == "refund").txid' "$WORK/top")
 }
@@ -62,18 +66,26 @@ ok "the holder's age includes the wait" top_has 'any(.waiting[]; .blocker.age_ms
 is 'top shows for whom a transaction waits' "$(jq -r '.waiting[] | select(.label == "refund").blocker | "\(.key) \(.txid) \(.label)"' "$WORK/top")" "$KEY $holder $LABEL"
 
 conflicts() { said=$(as "$1" txn --once --timeout 2s put "$2" 3); [[ $said == *CONFLICT* ]]; }
-eventually conflicts reader "$KEY"
+eventually conflicts reader dc1/refund
 like 'a conflict names the older party' "$said" "blocked by transaction $victim \(client app, [0-9]+ ms old, label 'refund'\)"
-eventually conflicts reader "$LONG"
-like 'so does a wait that reaches its deadline' "$said" "blocked by transaction $holder .* on key 'dc1/k{92}'\.\.\."
 eventually conflicts writer "$KEY"
-is 'but not to a client that may not read the key' "$(grep -cE "$victim|refund|blocked by" <<<"$said")" 0
+is 'but not to a client that may not read the key' "$(grep -cE "$holder|注文|blocked by" <<<"$said")" 0
 like 'the reader sees the key in top' "$(as reader top)" "key 'dc1/<i>\\\\x1b\[2J' at dc1-p"
 hidden=$(as writer top -o json && as writer explain -o json "$victim")
 like 'the writer sees the wait' "$hidden" '"waiting".*"kind":"hidden"' '"cause".*"kind":"hidden"'
 is 'but no key and no label' "$(grep -cE 'dc1/|refund|<b>' <<<"$hidden")" 0
 release
 like 'the slow log names the holder' "$(eventually logged dc1-p "$victim" && log_of dc1-p)" "txn.slow.*$victim.*\"blocked_by\":\"$holder\""
+
+# On a busy machine, the deadline can pass before the refund waits. It then gets more time.
+for seconds in 3 9 27; do
+    queue_refund put "$LONG" 2 --timeout "${seconds}s"
+    receive refund
+    refusal=$said
+    release
+    [[ $refusal != *" on key "* ]] || break
+done
+like 'a wait that reaches its deadline names the holder' "$refusal" "blocked by transaction $holder .* on key 'dc1/k{92}'\.\.\."
 
 contend
 terminal() { tmux -u -f /dev/null -S "$WORK/tmux.$columns" "$@"; }
