@@ -25,5 +25,5 @@ ok 'Redis starts' eventually test -S "$WORK/redis.socket"
 PYTHONPATH=$PYTHONPATH:$beside:$here/addons python_tests test_cachalot test_cacheops test_tenants test_histories test_rest_framework
 
 install_beside oldest -r <(grep -viE '^(Django|SQLAlchemy|alembic|pytest-django)=' "$here/requirements.txt") \
-    Django==5.2 SQLAlchemy==2.0.0 alembic pytest-django jsonschema
+    Django==5.2 SQLAlchemy==2.0.41 alembic pytest-django jsonschema
 other_versions oldest "$beside"
