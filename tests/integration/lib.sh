@@ -29,7 +29,8 @@ WORK=$(mktemp -d "${TMPDIR:-/tmp}/assent-test.XXXXXX") || exit 1
 exec 3>&1 2>"$WORK/shell.err"
 export ASSENT_LOG=json
 # With DISTANT=1, the client packages treat every database as distant, and with 0 as nearby, however busy the machine is.
-# The sample makes two of the four language suites distant. With STRIDE=1 all are nearby, and the release repeats them.
+# The sample makes two of the four language suites distant.
+# With STRIDE=1 all are nearby, because each failed prepare in a distant database takes over a second.
 case ${STRIDE-}:${0##*/} in
 :test_python.sh | :test_go.sh) export DISTANT=${DISTANT:-$((SAMPLE % 2))} ;;
 :test_nodejs.sh | :test_java.sh) export DISTANT=${DISTANT:-$((1 - SAMPLE % 2))} ;;
