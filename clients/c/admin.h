@@ -197,7 +197,7 @@ assent_status admin_conflicts(assent *db, struct bytes key, struct bytes end, ui
 /* Of [key, end), which has one placement, the keys that were written or deleted after `since`, and
  * perhaps a few others; deleted ones are not `found`. As assent_scan_with() otherwise. Participants
  * remember it from when they are first asked, with `since` 0, which gives nothing: ASSENT_PRUNED
- * for what is earlier. ASSENT_MALFORMED: an earlier version of Assent answered. */
+ * for what is earlier. */
 assent_status admin_changes(assent *db, struct bytes key, struct bytes end, assent_ts since,
                             const assent_read_options *options, assent_list **out);
 /* What a participant keeps apart since others took over (participant/kv/replication/kv_left.h): at
@@ -212,7 +212,7 @@ assent_status admin_mended(assent *db, const char *participant, const assent_txi
  * call has failed at least once. */
 assent_status admin_abandon(assent *db, const char *service, const assent_txid *txid);
 /* Asks the owner of a database to give way to a standby, and returns before that has happened.
- * Returns ASSENT_NOT_FOUND if no standby is fit, and ASSENT_MALFORMED for version 0.5.0. */
+ * Returns ASSENT_NOT_FOUND if no standby is fit. */
 assent_status admin_hand_over(assent *db, const char *owner, uint32_t timeout_ms);
 /* Lists the calls that a service participant is repeating. Each key is a txid, and each value is
  * "STEP ATTEMPTS ERROR". The caller frees the list. */
@@ -223,7 +223,7 @@ assent_status admin_unconfirmed(assent *db, const char *service, uint32_t timeou
  * other status means that it is not known. The callback frees the list.
  *
  * With a txid of zeros, it asks for the evidence of the id instead, which is the value of the only
- * entry. A released participant gives no entry.
+ * entry.
  *
  * With the id of a branch as the txid, the callback gets ASSENT_ROLLED_BACK if the participant has
  * just rolled that branch back, and ASSENT_PENDING if it is about to. */

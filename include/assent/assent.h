@@ -73,7 +73,7 @@ ASSENT_API void assent_close(assent *db);
 /* Returns the error message of the calling thread's last failed call, or "" if there is none. The
  * string is valid until that thread's next call into the library. */
 ASSENT_API const char *assent_error(void);
-/* Returns the library's version, such as "0.3.0". A build that is not a release appends
+/* Returns the library's version, such as "0.6.0". A build that is not a release appends
  * "+dev." and its commit. The string is static. */
 ASSENT_API const char *assent_library_version(void);
 

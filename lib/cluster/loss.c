@@ -8,7 +8,7 @@
 #include "lib/system/utc.h"
 #include "lib/wire/armor.h"
 
-_Static_assert(STORED_PREFIX_BYTES_MAX <= LOSS_PREFIX_BYTES_MAX, "a released prefix must fit");
+_Static_assert(STORED_PREFIX_BYTES_MAX <= LOSS_PREFIX_BYTES_MAX, "a stored prefix must fit");
 
 /* The change's text keeps room to say how many other lines were left out. */
 #define LINES_BYTES_MAX (MAP_CHANGE_TEXT_MAX - 32)
@@ -28,7 +28,7 @@ static void write_sentence(struct writer *out, struct bytes prefix, uint64_t fro
     writer_format(out, "'\n");
 }
 
-/* The sentences are for people and released versions. Current versions read the record. */
+/* The sentences are for people. Programs read the record. */
 static void write_each(struct writer *out, const struct bytes *prefix, int n, uint64_t from_ms,
                        bool exact)
 {
@@ -147,7 +147,7 @@ struct losses_recorded loss_read_all(struct bytes history)
         read_record(change.text, unbounded, &all);
         if (all.n == before)
             read_sentences(change.text, unbounded, &all);
-        if (all.n == before) /* It is a rescue, or the failover of a released coordinator. */
+        if (all.n == before) /* It is a rescue, or a stored failover that names no prefix. */
             add(&all, &unbounded);
     }
     return all;

@@ -45,7 +45,7 @@ enum action {
     ACTIONS,
 };
 
-/* Released clients print these texts, and scripts may match them. */
+/* Clients print these texts, and scripts may match them. */
 static const char only_admin[] = "only a client with 'admin: true' may do this";
 static const char needs_admin[] = "this requires an admin client";
 static const char no_failover[] =

@@ -29,8 +29,7 @@ struct doubt_ask {
     enum doubt_topic topic;
     uint32_t limit;      /* of txids in the answer: up to DOUBTS_MAX */
     uint32_t age_ms_min; /* DOUBT_IN_DOUBT: for so long at least */
-    /* A series of txids. A request for a list may name one, and the list then continues after it.
-     * Released nodes ignore that txid. */
+    /* A series of txids. A request for a list may name one, after which the list continues. */
     struct bytes named;
 };
 

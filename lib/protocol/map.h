@@ -269,7 +269,7 @@ static inline bool majority_is_involved(const struct map_majority *m)
     return m->wanted || m->active || m->paused;
 }
 
-/* Whether any prefix of the map is so. Released versions cannot read such a map. */
+/* Whether any prefix of the map is so. */
 bool map_has_majority(const struct map *m);
 /* The primary of an active majority prefix, or NULL for any other prefix. */
 const struct map_replica *map_primary(const struct map_placement *p);

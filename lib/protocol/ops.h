@@ -128,7 +128,7 @@ struct read_point {
     bool resumes;  /* a copy that goes by keys goes on */
     bool urgent;   /* The storage thread does not throttle this read of a copy. */
     bool versions; /* of each key all of them, not only the last */
-    bool txids;    /* with `versions`: each names its commit. Released versions cannot read that. */
+    bool txids;    /* with `versions`: each names its commit. */
     hlc_ts then;   /* of keys that were written after `since` what they were then; 0: as they are */
     /* For a feed (participant/kv/replication/feed.h): every change that was committed after `since`
      * and up to `at`, as many as fit, but for the first `told` of them, which are of one

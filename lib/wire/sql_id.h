@@ -24,7 +24,7 @@ struct sql_id {
     bool is_brief; /* The id is generated, and its cluster records losses. */
 };
 
-/* Appends the id, unless it is NULL, to the key of an operation. Released versions ignore it. */
+/* Appends the id, unless it is NULL, to the key of an operation. */
 struct sql_key sql_id_attach(struct sql_key key, const struct sql_id *id);
 /* Returns the id in an operation's key. Its hash is empty if there is none. */
 struct sql_id sql_id_of(struct bytes key);

@@ -97,7 +97,7 @@ static void draw_losses(struct sim_config *c, uint64_t seed)
         c->duration_us += between(&prng, 12000000, 25000000);
 }
 
-/* In some of the runs that lose replicas, and again from a source of its own. A change takes its time. */
+/* Some of the runs that lose replicas get orders, which are drawn from a source of their own. */
 static void draw_orders(struct sim_config *c, uint64_t seed)
 {
     struct prng prng;

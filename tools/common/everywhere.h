@@ -19,8 +19,7 @@ bool everywhere_has(const struct cluster *c, const struct everywhere *keys, int 
  * answer soon is left out. After a read at ASSENT_EVENTUAL assent_now() is not before anything that
  * was committed at those who did. */
 void everywhere_read(assent *db, const struct everywhere *keys, const assent_read_options *options);
-/* From now on each of them remembers which keys are written, for admin_changes(). Those of earlier
- * versions do not. */
+/* From now on each of them remembers which keys are written, for admin_changes(). */
 void everywhere_remember(assent *db, const struct everywhere *keys);
 
 #endif

@@ -7,7 +7,7 @@
 #include "lib/wire/random.h"
 #include "lib/wire/secretbox.h"
 
-/* Released gateways reject a receipt of this size or more. The longest encrypted one just fits. */
+/* Gateways reject a receipt of this size or more. The longest encrypted one just fits. */
 #define TEXT_BYTES    660u
 #define MESSAGE_BYTES (sizeof((struct receipt *)NULL)->sentence - 1)
 #define PADDING_BYTES 64u /* The length of a message would reveal the length of a value. */

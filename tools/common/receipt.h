@@ -13,7 +13,7 @@
  * The message of an abort can quote keys and values, and other clients may be able to read the
  * receipts. It is therefore encrypted with a key that only this client has.
  *
- * Released gateways write no TAG, SQL or CIPHERTEXT, and ignore them when they read. */
+ * A stored receipt may lack TAG, SQL and CIPHERTEXT. */
 #ifndef TOOLS_COMMON_RECEIPT_H
 #define TOOLS_COMMON_RECEIPT_H
 
@@ -49,7 +49,7 @@ bool receipt_parse(struct bytes value, const uint8_t *data_key, struct receipt *
 enum receipt_origin {
     RECEIPT_ORIGINAL, /* The version is that of the transaction itself. */
     RECEIPT_COPY,
-    RECEIPT_UNTAGGED /* A released gateway wrote it, so it can be either. */
+    RECEIPT_UNTAGGED /* It was stored without a tag, so it can be either. */
 };
 
 /* For the receipt of a commit, and the txid of the key's version. */

@@ -64,7 +64,7 @@ static void say_step(struct change_state *c, const struct view *view)
     }
 }
 
-/* A replica that only lags is no change. A move by a released command has no origin. */
+/* A replica that only lags is no change. A move in a stored map may have no origin. */
 static bool find_move(const struct view *view, int unfinished, const struct observed *o,
                       struct plan_step *step)
 {

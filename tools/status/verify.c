@@ -2,7 +2,7 @@
  * end of the shortest. Each step uses the newest cluster map, so a run follows a prefix that moves.
  * The snapshot is renewed instead of held, so a slow run does not delay pruning.
  *
- * Versions are not compared, because masters and released followers record different ones. */
+ * Versions are not compared, because a follower may have stored other ones than its master. */
 #include "tools/status/verify.h"
 
 #include <stdio.h>

@@ -79,8 +79,7 @@ static void take_position(struct requester *r, size_t i, const struct point_repo
 {
     struct requester_member *m = &r->member[i];
     if (r->timed && report->server_ms == 0)
-        fail(r, i, ASSENT_SQL_FAILED,
-             "its participant does not report the server's time: upgrade that node");
+        fail(r, i, ASSENT_SQL_FAILED, "the server has not reported its time");
     else if (report->server_ms < m->server_ms)
         fail(r, i, ASSENT_NO_POINT, "the server's clock has been set back");
     if (m->server_ms == 0) {

@@ -135,7 +135,6 @@ static void on_txids(struct call *round)
         on_accounts(round);
         return;
     }
-    doubt_txids_skip(&c->txids, &c->query.txid); /* A released node always lists its oldest. */
     c->doubts.more |= doubt_txids_cut(&c->txids, c->query.limit);
     nodes_free_answers(nodes);
     ask(c, DOUBT_NAMED, on_accounts);

@@ -176,7 +176,6 @@ static bool engine_sent(struct engine *e, node_id to, struct msg *m, struct call
     return status == ASSENT_OK;
 }
 
-/* The transport drops it if the coordinator would not understand it. */
 static void send_context(struct engine *e, node_id to, const struct pursuit_config *config)
 {
     struct msg *m = txn_context_message(config);

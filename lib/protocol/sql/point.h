@@ -39,7 +39,7 @@ struct point_report {
     uint64_t mark;
     struct bytes voted, unvoted; /* Each is a series of txids. */
     struct bytes position;       /* Lines of the form "NAME VALUE". */
-    uint64_t server_ms; /* The server's Unix time after that position; 0 from a released version. */
+    uint64_t server_ms; /* The server's Unix time after that position, or 0 in other steps. */
 };
 
 void point_request_write(struct writer *w, const struct point_request *request);

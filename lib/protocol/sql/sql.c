@@ -48,7 +48,7 @@ bool sql_key_has(struct bytes key, const char *mark)
     return memmem(key.data, key.len, mark, strlen(mark)) != NULL;
 }
 
-/* Released versions leave only two bytes for this mark. */
+/* A key has only two bytes left for this mark. */
 struct sql_key sql_key_mark_after(struct sql_key key, int index)
 {
     return sql_key_mark(key, (const char[]){'<', (char)('0' + index), '\0'});

@@ -25,7 +25,7 @@ struct sql_key sql_key_of(const char *participant);
 /* Returns the same key, or "service:NAME/" for SQL_SERVICE. */
 struct sql_key sql_key_for(enum sql_dialect dialect, const char *participant);
 
-/* Marks can end such a key. Released versions ignore them. */
+/* Marks can end such a key. */
 #define SQL_MARK_GROUP   "+g" /* The transaction is a group. */
 #define SQL_MARK_REPEATS "+r" /* Its client repeats it after an abort of sql_abort_releases(). */
 struct sql_key sql_key_mark(struct sql_key key, const char *mark);
@@ -111,7 +111,7 @@ uint32_t sql_branch_timeout_ms(const struct txid *id, uint32_t otherwise_ms);
 bool sql_abort_releases(assent_status reason);
 
 /* The value of OP_BRANCH is the branch's id. If the participant has to adopt the branch, the node
- * of its name follows as a u16, and released versions refuse the operation as malformed. */
+ * of its name follows as a u16. */
 #define SQL_BRANCH_VALUE_BYTES_MAX (TXID_BYTES + 2)
 /* Returns bytes that point into `out`. With node 0, the value is the id alone. */
 struct bytes sql_branch_value(const struct txid *id, node_id node,

@@ -193,7 +193,7 @@ static const char *set_config_refusal(struct sql_lexer x, const assent_value *pa
     const size_t n = sql_lexer_parameter(&ahead, name);
     if (n == 0 || n > parameters)
         return name.kind == TOKEN_STRING ? setting_refusal(name) : NULL;
-    /* Released programs may pass the other settings, which do not affect durability. */
+    /* A parameter may name the other settings, which do not affect durability. */
     const struct sql_token passed = {TOKEN_STRING, sql_value_bytes(&parameter[n - 1])};
     return sql_token_is(passed, TOKEN_STRING, "synchronous_commit") ? setting_refusal(passed)
                                                                     : NULL;

@@ -1,6 +1,6 @@
 /* The record of how far an operator has reviewed the writes that a failover discarded. It is a
- * REACHED record with an id of its own, whose body is the u32 id of the last reviewed write. As it
- * lists no prefix, released versions can read it, and ignore it. */
+ * REACHED record with an id of its own, whose body is the u32 id of the last reviewed write. It
+ * lists no prefix. */
 #ifndef PARTICIPANT_CORE_READ_REVIEWED_H
 #define PARTICIPANT_CORE_READ_REVIEWED_H
 

@@ -376,9 +376,7 @@ enum exchange pg_receive(struct connection *c)
     return go_on(pg);
 }
 
-/* A statement is tried again if it was cached and its table has changed. It is also tried again if
- * it may have given a boolean where the server wants a number, as released clients could. That
- * changes all booleans of the job, so a group is split instead. */
+/* A statement is tried again if it was cached and its table has changed. */
 void pg_settle(struct connection *c, struct job *job)
 {
     struct postgresql *pg = pg_of(c);

@@ -306,8 +306,6 @@ def verify():
     for member in recorded():
         found = [place.pop(member["id"], 0) for place in places]
         allowed = {"committed": [{1}], "aborted": [{0}], "unknown": [{0}, {1}]}.get(member["status"], [])
-        if "is no branch of this cluster" in member.get("message", "") and member["status"] == "refused":
-            allowed = [{0}]  # A released gateway does not know the names of a former owner.
         assert set(found) in allowed and not (member["fails"] and any(found)), (found, member)
     for unanswered in (WORK / "members.begun").read_text().split() if "CHAOS_DIR" in os.environ else []:
         found = [place.pop(unanswered, 0) for place in places]

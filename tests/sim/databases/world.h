@@ -34,7 +34,7 @@ enum feature {
     SABOTAGE = 1 << 11,   /* A DBA rolls back one transaction just before its commit. */
     FAILS_OVER = 1 << 12, /* The ledger's server loses its last commits. */
     DRAINS = 1 << 13,
-    UNNAMED = 1 << 14,  /* The first owner's stored votes have no manifests. */
+    UNNAMED = 1 << 14,   /* The first owner's stored votes have no manifests. */
     ON_COPY = 1 << 15,   /* The URL of the first standby leads to a copy of the ledger. */
     BOUNCES = 1 << 16,   /* The owners hand over back and forth, and many applications are slow. */
     OUTLASTS = 1 << 17,  /* A replacement takes longer than the retention time. */
@@ -68,7 +68,7 @@ struct part {
     int caller;               /* It stands for the caller's id. */
     enum side side;
     node_id node; /* The participant in its name. */
-    bool tagged;  /* The participant gets that id. A released gateway sends none. */
+    bool tagged;  /* The participant gets that id. */
     bool by_hand, restored, lost;
     bool reused;   /* After its commit, the application has prepared other work under its name. */
     bool released; /* Its group has aborted, so it is an orphan again. */

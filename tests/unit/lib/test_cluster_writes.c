@@ -1,5 +1,4 @@
-/* The key `writes` of the cluster file: how it is read, written and changed, and what a client of
- * an earlier version receives instead. */
+/* The key `writes` of the cluster file: how it is read, written and changed. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

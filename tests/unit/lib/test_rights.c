@@ -40,7 +40,7 @@ static const struct cluster_node database = {
 static const struct cluster_node service = {
     .name = "svc", .role = ROLE_PARTICIPANT, .database.dialect = SQL_SERVICE};
 
-/* The details are those that released nodes send to client o. */
+/* The details are those that nodes send to client o. */
 #define NO_GRANT(keys, verb)                                                                       \
     keys ": client o may not " verb                                                                \
          " it; an admin can give it a grant with 'assent client grant o --" verb " PREFIX'"

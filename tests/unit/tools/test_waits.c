@@ -146,7 +146,7 @@ static void a_failover_is_advised_only_if_it_would_be_accepted(void **state)
     w.node[3].reachable = false;
     for (int i = 0; i < 3; i++)
         says(i, "silent.4 7000");
-    says(4, "follows 2\nfollows_far 1"); /* A released version does not say which prefix it is. */
+    says(4, "follows 2\nfollows_far 1"); /* The status does not say which prefix it is. */
     assert_null(strstr(assert_waits("'': only p1", "p2 cannot take over").text, "assent "));
     says(4, "incomplete.1 1");
     assert_waits("'': only p1", "'assent failover ");

@@ -73,6 +73,19 @@ static void print_table(const struct cluster_state *state, bool is_summary)
     }
 }
 
+/* Several nodes usually refuse the same program. */
+static json_t *outdated_json(const struct cluster_state *state)
+{
+    json_t *seen = json_object(), *names = json_array();
+    EACH_NODE (node, state)
+        EACH_ROW (row, &node->outdated)
+            if (json_object_get(seen, row->text) == NULL &&
+                json_object_set_new(seen, row->text, json_true()) == 0)
+                json_array_append_new(names, json_string(row->text));
+    json_decref(seen);
+    return names;
+}
+
 static void print_json(const struct cluster_state *state)
 {
     json_t *array = json_array();
@@ -95,14 +108,14 @@ static void print_json(const struct cluster_state *state)
     struct wait *waits = waits_find(state);
     struct impairments impairments = impairments_find(state);
     struct failover_review *reviews = failover_reviews_find(state);
-    command_json_print(
-        json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "nodes", array, "away",
-                  status_away_json(state), "followers", status_followers_json(state), "kept",
-                  status_kept_json(state), "waits", waits_json(waits), "impairments",
-                  impairments_json(state->view, &impairments), "majority",
-                  status_majority_json(state), "failovers", failover_reviews_json(reviews),
-                  "change", change_state_json(state), "databases", databases_json(state),
-                  "refused_blocks", availability_json(state, RECEIPTS_PREFIX)));
+    command_json_print(json_pack(
+        "{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "nodes", array, "away",
+        status_away_json(state), "followers", status_followers_json(state), "kept",
+        status_kept_json(state), "waits", waits_json(waits), "impairments",
+        impairments_json(state->view, &impairments), "majority", status_majority_json(state),
+        "failovers", failover_reviews_json(reviews), "change", change_state_json(state),
+        "databases", databases_json(state), "refused_blocks",
+        availability_json(state, RECEIPTS_PREFIX), "outdated", outdated_json(state)));
     free(reviews);
     impairments_free(&impairments);
     free(waits);
@@ -155,19 +168,6 @@ static void print_rollbacks(const struct cluster_state *state)
             command_print_line(stdout, "WARNING: %s", r.text);
         node_rollback_free(&r);
     }
-}
-
-/* Several nodes usually refuse the same program. */
-static json_t *outdated_json(const struct cluster_state *state)
-{
-    json_t *seen = json_object(), *names = json_array();
-    EACH_NODE (node, state)
-        EACH_ROW (row, &node->outdated)
-            if (json_object_get(seen, row->text) == NULL &&
-                json_object_set_new(seen, row->text, json_true()) == 0)
-                json_array_append_new(names, json_string(row->text));
-    json_decref(seen);
-    return names;
 }
 
 static void print_outdated(const struct cluster_state *state)

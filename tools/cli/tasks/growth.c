@@ -4,7 +4,7 @@
 #include "tools/cli/cluster/receipts.h"
 #include "tools/cli/tasks/admit.h"
 
-/* In this member of intake.notes, a released command lists the majority prefixes to restore. */
+/* In this member of intake.notes, a stored task may list the majority prefixes to restore. */
 #define SUSPENDED "suspended"
 /* The member that holds the number of the map that was active when the task was planned. */
 #define PLANNED "planned"

@@ -12,7 +12,7 @@
 
 #define ATTEMPT_SUFFIX "~attempt-"
 
-/* A released participant rolls its branch back after any abort, and so does a branch timeout. */
+/* If a later attempt finds its branch rolled back, the first failure is the cause to report. */
 void block_note_failure(struct block_progress *p, const struct block_failure *f, uint64_t now_us)
 {
     p->keeps_failure = f->lacks_branch && p->failed_us != 0;

@@ -63,7 +63,7 @@ static void end(struct rollback *b, assent_status status, const char *why)
 static void ask(uv_timer_t *pause);
 
 /* The question comes first, because after an abort the participant has usually done its work, and
- * would look for the missing branch for a second. A released participant answers ASSENT_OK. */
+ * would look for the missing branch for a second. */
 static void on_answered(assent_status status, assent_list *list, const char *why, void *arg)
 {
     struct rollback *b = arg;

@@ -344,9 +344,8 @@ static const char *obstacle_of(const struct adapter *a)
                "lock timeout or with smaller connection pools";
     if (a->now_us < g->missing_until_us)
         return "a running block has reported a session that the server does not have: if blocks "
-               "use a connection pooler such as PgBouncer, upgrade packages and gateways of "
-               "version 0.5.0 or earlier, and do not let a block change application_name or "
-               "release all user locks";
+               "use a connection pooler such as PgBouncer, upgrade the packages and gateways, "
+               "and do not let a block change application_name or release all user locks";
     return NULL;
 }
 

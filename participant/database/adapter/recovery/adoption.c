@@ -28,7 +28,8 @@ bool adoption_awaits(const struct adapter *a, node_id node)
                                       : is_removed(a, node);
 }
 
-/* A released peer can roll back, on any connection, each name that is older than its own fence. */
+/* A peer that has not said that it yields may roll back, on any connection, each name that is older
+ * than its own fence. */
 static bool all_yield(const struct adapter *a, node_id node, const struct txid *id)
 {
     const struct peers peers = ownership_peers(a);

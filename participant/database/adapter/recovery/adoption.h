@@ -15,7 +15,7 @@ enum adoption_state {
     ADOPTION_NEEDLESS, /* The name is this participant's alone. */
     ADOPTION_READY,
     ADOPTION_PENDING, /* The name is not fenced yet, or a former owner may not be quiet. */
-    ADOPTION_REFUSED, /* A node runs a released version, or a session could not be ended. */
+    ADOPTION_REFUSED, /* A node does not yield, or a session could not be ended. */
 };
 
 enum adoption_state adoption_of_name(const struct adapter *a, node_id node, const struct txid *id);

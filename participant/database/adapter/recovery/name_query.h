@@ -25,7 +25,7 @@ void name_query_track(struct adapter *a, const struct transaction *t);
 void name_query_forget(struct transaction *t);
 void name_query_add_manifest(struct adapter *a, struct msg *vote);
 struct inherited_commit name_query_read_entry(const struct manifest_entry *entry);
-/* Returns false if the entry has no proof, as those of version 0.4.0 do not. */
+/* Returns false if the entry has no proof, which a stored manifest may lack. */
 bool name_query_read_proof(const struct adapter *a, const struct manifest_entry *entry,
                            struct inherited_proof *out);
 /* Returns a hash of the name that the node has in the cluster file. It is stored in manifests. */

@@ -102,7 +102,7 @@ struct adapter {
 struct asker {
     struct addr from;
     uint64_t request;
-    struct sql_id id; /* A released client has none, and takes ASSENT_UNKNOWN for a plain commit. */
+    struct sql_id id; /* A client without one takes ASSENT_UNKNOWN for a plain commit. */
 };
 
 /* The node's status while it is being written. */
