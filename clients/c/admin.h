@@ -352,6 +352,8 @@ void admin_nodes_uv(assent *db, uint32_t timeout_ms,
 void admin_map_uv(assent *db, uint32_t timeout_ms,
                   void (*done)(struct node_answers answers, void *arg), void *arg);
 void admin_answers_free(struct node_answers *answers);
+/* This is the callback for a caller that needs no answers. */
+void admin_answers_discard(struct node_answers answers, void *arg);
 
 /* ---- in-doubt transactions ---- */
 

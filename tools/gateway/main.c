@@ -30,12 +30,6 @@ static void on_check(uv_timer_t *timer)
     health_log_revocation(timer->data);
 }
 
-static void on_map(struct node_answers answers, void *arg)
-{
-    (void)arg;
-    admin_answers_free(&answers);
-}
-
 /* What works beside the handlers. */
 static void start_parts(struct gateway *g)
 {
@@ -47,7 +41,8 @@ static void start_parts(struct gateway *g)
     g->intake = intake_new();
     uv_idle_init(g->loop, &g->intake_turn);
     g->intake_turn.data = g;
-    admin_map_uv(g->db, 0, on_map, NULL); /* The cluster file on disk may be out of date. */
+    /* The cluster file on disk may be out of date. */
+    admin_map_uv(g->db, 0, admin_answers_discard, NULL);
     uv_timer_init(g->loop, &check);
     check.data = g;
     uv_timer_start(&check, on_check, CHECK_MS, CHECK_MS);

@@ -115,6 +115,11 @@ void admin_answers_free(struct node_answers *answers)
     answers->node = NULL;
 }
 
+void admin_answers_discard(struct node_answers answers, void *)
+{
+    admin_answers_free(&answers);
+}
+
 void nodes_free_answers(struct nodes *s)
 {
     struct node_answers answers = nodes_take_answers(s);

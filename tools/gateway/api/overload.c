@@ -7,12 +7,6 @@
 #define OVERLOADED_MS 50u
 #define REPORT_MS     500u
 
-static void on_reported(struct node_answers answers, void *arg)
-{
-    (void)arg;
-    admin_answers_free(&answers);
-}
-
 void overload_count(struct gateway *g, struct overload overload, node_id slots_of)
 {
     const bool is_own =
@@ -23,7 +17,7 @@ void overload_count(struct gateway *g, struct overload overload, node_id slots_o
     g->next_report_ms = uv_now(g->loop) + REPORT_MS;
     admin_ask_uv(g->db,
                  &(struct nodes_question){.type = MSG_STATUS, .only = slots_of, .report = overload},
-                 REPORT_MS, on_reported, NULL);
+                 REPORT_MS, admin_answers_discard, NULL);
 }
 
 json_t *overload_closure(struct overload overload, uint32_t hot_op)

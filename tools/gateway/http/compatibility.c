@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 
+#include "clients/c/admin.h"
 #include "lib/base/number.h"
 #include "lib/protocol/protocol.h"
 #include "lib/system/log.h"
@@ -10,20 +11,28 @@
 #define TEXT_OF(number) QUOTED(number)
 
 static constexpr uint64_t LOG_PAUSE_MS = 60'000;
+static constexpr uint32_t REPORT_MS = 5'000;
 
 const char *compatibility_number(void)
 {
     return TEXT_OF(PROTOCOL_NUMBER);
 }
 
-/* An application repeats its requests, so only one refusal a minute is logged. */
-static void report_outdated(struct gateway *g, const char *message)
+/* An application repeats its requests, so only one refusal a minute is logged, and reported to the
+ * nodes for `assent status`. */
+static void report_outdated(struct gateway *g, const char *package, const char *message)
 {
     g->counts.outdated++;
     if (uv_now(g->loop) < g->next_outdated_log_ms)
         return;
     g->next_outdated_log_ms = uv_now(g->loop) + LOG_PAUSE_MS;
     LOG(LOGGER_WARN, "gateway.outdated_package", message);
+    if (g->db == NULL)
+        return;
+    struct blob *name = blob_new(bytes_of(package, strnlen(package, NAME_BYTES_MAX)));
+    admin_ask_uv(g->db, &(struct nodes_question){.type = MSG_STATUS, .body = name}, REPORT_MS,
+                 admin_answers_discard, NULL);
+    blob_unref(name);
 }
 
 bool compatibility_check(struct request *r, struct refusal *no)
@@ -43,10 +52,12 @@ bool compatibility_check(struct request *r, struct refusal *no)
     if (number >= PROTOCOL_MIN)
         return true;
     const char *package = request_header(r, "User-Agent");
+    if (package == NULL)
+        package = "without a name";
     refuse(no, 400, "OUTDATED_PACKAGE",
            "the package %.64s uses protocol %" PRId64 ", but this gateway needs at least %d; "
            "install release " PROTOCOL_MIN_RELEASE " of the package, or a later one",
-           package != NULL ? package : "without a name", number, PROTOCOL_MIN);
-    report_outdated(r->gateway, no->message);
+           package, number, PROTOCOL_MIN);
+    report_outdated(r->gateway, package, no->message);
     return false;
 }
