@@ -6,6 +6,7 @@ import java.lang.reflect.Proxy;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.Statement;
+import java.util.Set;
 import java.util.regex.Pattern;
 
 /**
@@ -15,6 +16,9 @@ import java.util.regex.Pattern;
  */
 final class DirectConnection implements InvocationHandler {
     private static final Pattern QUERY = Pattern.compile("(?i)\\s*SELECT\\b");
+    /** These calls are not a use. A library such as jOOQ saves the settings before it begins its own transaction. */
+    private static final Set<String> QUESTIONS =
+            Set.of("isWrapperFor", "isClosed", "isReadOnly", "getTransactionIsolation");
 
     final Connection proxy = (Connection) wrap(Connection.class, this);
     private final DatabaseBranch branch;
@@ -56,7 +60,7 @@ final class DirectConnection implements InvocationHandler {
             // Under JTA the caller expects the branch. Under a manager for one database, it expects auto-commit.
             isAmbiguous = reportedAutoCommit && branch.transaction.onePhase && !isClaimed();
             target = handle;
-        } else if (target == null && !name.equals("isWrapperFor") && !name.equals("isClosed")
+        } else if (target == null && !QUESTIONS.contains(name)
                 && (!reportedAutoCommit || name.equals("unwrap") || name.equals("close"))) {
             target = handle;
         }
