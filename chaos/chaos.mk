@@ -44,7 +44,6 @@ chaos-services: deps deps-services ## long: run transactions over two failing se
 	@rm -rf chaos-runs/services && mkdir -p chaos-runs
 	$(BUILD)/assent-chaos run services --dir chaos-runs/services $(if $(SEED),--seed $(SEED))
 
-BANK_PACKAGES_python = python3-psycopg2 python3-pymysql
 BANK_PACKAGES_nodejs = $(call unless-there,node,nodejs) $(call unless-there,npm,npm)
 BANK_PACKAGES_java   = $(call unless-there,javac,default-jdk-headless) $(call unless-there,mvn,maven)
 chaos-application: with-servers ## long: run a bank application over PostgreSQL and MariaDB under each fault of its path (5 minutes); SEED=n BANK=python, nodejs, go or java

@@ -4,6 +4,11 @@
     db.txn().add("dc1/alice", -30, min=0).add("dc2/bob", 30).commit(id="order-17")
 """
 
+import sys
+
+if sys.version_info < (3, 15):
+    raise ImportError("assent needs Python 3.15 or later; install it, and create your virtual environment with it")
+
 from .aio import AsyncAtomic, AsyncClient, AsyncTransaction
 from .aio_snapshot import AsyncSnapshot
 from .atomic import Atomic
