@@ -32,7 +32,7 @@ until grep -sq Gateway: up.out; do
     sleep 0.1
 done
 
-"${developer[@]}" env PGPASSWORD=secret python3 "$files/transfer_django.py" http://127.0.0.1:7080 localhost "$PWD/shop.options" 30
+"${developer[@]}" env PGPASSWORD=secret "$files/python/bin/python" "$files/transfer_django.py" http://127.0.0.1:7080 localhost "$PWD/shop.options" 30
 balances Django
 "${developer[@]}" "$files/java/bin/java" -jar "$files/bank.jar" alice bob 5 --{ledger,shop}.password=secret
 balances Spring
