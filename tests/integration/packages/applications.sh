@@ -7,12 +7,12 @@ APPLICATION_PACKAGES='postgresql mariadb-server libmariadb3'
 # build_applications DIR: downloads and builds on this machine, because the fresh system may have no network.
 # Debian's Python is too old, and its Java may be, so the applications bring their own.
 build_applications() {
-    local python maven=(mvn -B -q -Dmaven.repo.local="${XDG_CACHE_HOME:-$HOME/.cache}/assent/maven" -Dmaven.test.skip)
+    local interpreter maven=(mvn -B -q -Dmaven.repo.local="${XDG_CACHE_HOME:-$HOME/.cache}/assent/maven" -Dmaven.test.skip)
     mkdir -p "$1" "$WORK/sources" && cp -r --parents clients/{java,python} examples/java "$WORK/sources" &&
         "${maven[@]}" -f "$WORK/sources/clients/java" install &&
         "${maven[@]}" -f "$WORK/sources/examples/java" package &&
         jlink --add-modules java.se,jdk.unsupported --output "$1/java" &&
-        python=$(packaging/conda-server python 3.15) && cp -r "${python%/bin}" "$1/python" &&
+        interpreter=$(packaging/conda-server python 3.15) && cp -r "${interpreter%/bin}" "$1/python" &&
         "$PYTHON" -m pip install --quiet --target "$1" 'Django==5.2.*' psycopg2-binary mysqlclient "$WORK/sources/clients/python" &&
         cp "$WORK/sources/examples/java/target/bank.jar" examples/python/transfer_django.py \
             tests/integration/packages/first_transfers.sh "$1" &&
