@@ -40,28 +40,29 @@ static uint64_t flow_of(const assent_txn *t, uint64_t shapes)
     return flow_key(key, t->context.label, strlen(t->context.label));
 }
 
-/* Returns the operation that the cause names, or NULL. For a row, only statements count. */
-static const struct txn_op *refused_op(const assent_txn *t, node_id culprit,
-                                       const struct abort_cause *cause)
+/* Returns the operation that the cause names, counting from 1, or 0. For a row, the cause counts
+ * only statements. */
+static uint32_t refused_op(const assent_txn *t, node_id culprit, const struct abort_cause *cause)
 {
     const int part = participants_index(&t->participants, culprit);
     uint32_t number = 0;
     for (uint32_t i = 0; part >= 0 && i < t->part[part].n; i++) {
-        const struct txn_op *op = &t->op[t->part[part].op[i]];
-        if ((cause->overload.at == BOTTLENECK_KEY || op->op.kind == OP_SQL) &&
+        const uint32_t op = t->part[part].op[i];
+        if ((cause->overload.at == BOTTLENECK_KEY || t->op[op].op.kind == OP_SQL) &&
             ++number == cause->op)
-            return op;
+            return op + 1;
     }
-    return NULL;
+    return 0;
 }
 
 void closures_hear(struct entrance *e, assent_txn *t, node_id culprit,
                    const struct abort_cause *cause, uint64_t deadline_us, uint64_t now_us)
 {
-    const struct txn_op *op = refused_op(t, culprit, cause);
-    t->hot_op = op == NULL ? 0 : (uint32_t)(op - t->op) + 1;
-    entrance_hears(e, op != NULL ? keys_of(t, op).lock : flow_of(t, sum_of_shapes(t)), culprit,
-                   cause->overload, (struct time_limit){t->entered_us, deadline_us, false}, now_us);
+    t->hot_op = refused_op(t, culprit, cause);
+    const uint64_t key =
+        t->hot_op != 0 ? keys_of(t, &t->op[t->hot_op - 1]).lock : flow_of(t, sum_of_shapes(t));
+    entrance_hears(e, key, culprit, cause->overload,
+                   (struct time_limit){t->entered_us, deadline_us, false}, now_us);
 }
 
 const struct closure *closures_find(struct entrance *e, assent_txn *t, uint64_t deadline_us,

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Types the tutorial for databases on two new servers, and compares the output that it shows.
-# Needs: PostgreSQL, MariaDB, python3-venv, and Django and its drivers from PyPI
+# Needs: PostgreSQL, MariaDB, Python 3.15, and Django and its drivers from PyPI
 # shellcheck disable=SC1091,SC2154 # The sourced files set variables.
 . "$(dirname "$0")/../lib.sh"
 . "$(dirname "$0")/../databases.sh"

@@ -49,6 +49,10 @@ for program in assent assent-{chaos,coordinator,participant,gateway,postgresql,m
 done
 is "$suite: sudo has left no file of root in the checkout" "$(find "$home/assent" -user root)" ''
 
+# The example needs a newer Python than Debian's.
+python=$(packaging/conda-server python 3.15) && cp -r "${python%/bin}" "$root/opt/python" &&
+    ln -s /opt/python/bin/python3 "$root/usr/local/bin/python3"
+report $? "$suite: Python 3.15 is installed" || finish
 example() { blocks_of ../../README 'A transfer from an application' "$1"; }
 example python >"$home/assent/transfer.py"
 keys=()

@@ -153,9 +153,8 @@ static bool is_in_front(const struct transaction *t)
 {
     if (MUTANT(LOAD_ROW_FLOODS_SERVER))
         return true;
-    for (const struct turn *turn = t->row_queue->turn;
-         turn < t->row_queue->turn + t->row_queue->turns; turn++) {
-        const struct turn *ahead = turn;
+    for (uint32_t turn = 0; turn < t->row_queue->turns; turn++) {
+        const struct turn *ahead = &t->row_queue->turn[turn];
         for (uint32_t i = 0; i < FRONT && ahead != NULL; i++)
             ahead = TAILQ_PREV(ahead, turn_queue, link);
         if (ahead != NULL)
