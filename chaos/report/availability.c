@@ -54,7 +54,7 @@ void availability_judge(struct result *r)
             snprintf(j->anomaly, sizeof j->anomaly, "%s", anomaly_name(finding.anomaly));
     } else {
         judgements_skip(&r->judgements, "progress",
-                        r->probes == 0 ? "no probes ran; they need loads, faults and times.lease"
+                        r->probes == 0 ? "no probes ran; they need loads and faults"
                                        : "no fault left a healthy majority for long enough");
     }
     free(outages);

@@ -174,6 +174,7 @@ static void restore_some(struct backups_run *b, const struct site *beside, struc
 void backups_finish(struct backups_run *b, struct loads *loads)
 {
     static const struct scenario one = {.datacenters = 1,
+                                        .lease_ms = LEASE_MS_DEFAULT,
                                         .datacenter = {"beside"},
                                         .coordinators = 1,
                                         .participants = 1,

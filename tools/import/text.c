@@ -194,6 +194,7 @@ static void read_on(struct table_text *t)
         snprintf(t->why, sizeof t->why, "the file could not be read: %s", strerror(errno));
         return;
     }
+    const bool is_marked = !t->begun && utf8_without_mark(writer_view(&t->raw)).len < t->raw.len;
     if (!t->begun)
         begin(t);
     /* A file that fills its last chunk ends with an empty read, and iconv may hold a character. */
@@ -201,6 +202,10 @@ static void read_on(struct table_text *t)
         decode(t);
     if (!t->begun)
         t->taken = t->text.len - utf8_without_mark(writer_view(&t->text)).len;
+    if (is_marked && t->taken == 0 && t->text.len > 0) {
+        snprintf(t->why, sizeof t->why, "the file is marked as UTF-8; omit --encoding");
+        t->text.len = 0;
+    }
     t->begun = true;
 }
 

@@ -110,6 +110,12 @@ const char *node_field_name(enum node_field field);
 /* Returns NULL if the node has not reported the number. */
 const uint64_t *node_field_of(const struct node_state *node, enum node_field field);
 
+/* A node with protocol 6 does not state its number, and can run without leases. */
+static inline bool node_may_lack_leases(const struct node_state *node)
+{
+    return node->answered && !node->has.protocol;
+}
+
 /* Both return NULL if the list has no such row. */
 const struct node_row *node_row_of(const struct node_rows *rows, int id);
 const struct node_row *node_row_named(const struct node_rows *rows, const char *key);

@@ -73,6 +73,7 @@
     X(memory_kib_max)                                                                              \
     X(mixed)                                                                                       \
     X(preparing)                                                                                   \
+    X(protocol)                                                                                    \
     X(own_votes)                                                                                   \
     X(own_votes_server_us)                                                                         \
     X(own_votes_sync_us)                                                                           \

@@ -52,6 +52,14 @@ static bool is_heard(const struct cluster_state *state, const struct node_state 
     return true;
 }
 
+static bool coordinators_may_lack_leases(const struct cluster_state *state)
+{
+    EACH_NODE (node, state)
+        if (node->role == ROLE_COORDINATOR && node_may_lack_leases(node))
+            return true;
+    return false;
+}
+
 /* Returns why the cluster cannot count on the node, or NULL. */
 static const char *fault_of(const struct cluster_state *state, const struct node_state *node,
                             const struct node_set *stopping)
@@ -68,7 +76,9 @@ static const char *fault_of(const struct cluster_state *state, const struct node
         (node->has.file_of_map && node->file_of_map != state->view->map->described))
         return "does not have the current cluster map";
     if (node->has.has_lease && node->has_lease == 0)
-        return "has no lease";
+        return coordinators_may_lack_leases(state)
+                   ? "has no lease, perhaps because the coordinators must be upgraded first"
+                   : "has no lease";
     if (node->has.database_up && node->database_up == 0)
         return "cannot use its database";
     if (node->has.standby_ready && node->standby_ready == 0)
@@ -96,10 +106,12 @@ static json_t *common_obstacles(const struct cluster_state *state)
     if (change_is_in_progress(state))
         OBSTACLE(all, "a change of the cluster is in progress");
     EACH_NODE (node, state)
-        if (node->unleased.n > 0) {
-            OBSTACLE(all, "%s has never asked for a lease",
-                     cluster_state_node(state, node->unleased.row->id)->name);
-            break;
+        EACH_ROW (row, &node->unleased) {
+            const struct node_state *unleased = cluster_state_node(state, row->id);
+            if (!node_may_lack_leases(unleased)) {
+                OBSTACLE(all, "%s has never asked for a lease", unleased->name);
+                return all;
+            }
         }
     return all;
 }

@@ -67,21 +67,19 @@ static bool is_reachable(const struct seen *s, node_id node)
     return node_of(s, node)->reachable;
 }
 
-/* Silent, and no coordinator that answers has ever been asked for a lease by it. */
+/* No coordinator that answers has ever been asked for a lease by it, and it has not just begun. */
 static bool is_unleased(const struct seen *s, node_id node)
 {
     const struct cluster *c = s->view->cluster;
-    bool unleased = s->silent_ms[node] != 0;
-    for (int i = 0; i < c->coordinators && unleased; i++)
-        unleased = !is_reachable(s, c->coordinator[i]) ||
-                   node_row_of(&node_of(s, c->coordinator[i])->unleased, node) != NULL;
-    return unleased;
-}
-
-/* A participant with protocol 6 that runs without leases is silent, but its keys are not lost. */
-static bool is_missing(const struct seen *s, node_id node)
-{
-    return s->silent_ms[node] != 0 && !(is_reachable(s, node) && is_unleased(s, node));
+    int witnesses = 0;
+    for (int i = 0; i < c->coordinators; i++) {
+        if (!is_reachable(s, c->coordinator[i]))
+            continue;
+        if (node_row_of(&node_of(s, c->coordinator[i])->unleased, node) == NULL)
+            return false;
+        witnesses++;
+    }
+    return witnesses > 0 && (s->silent_ms[node] != 0 || node_may_lack_leases(node_of(s, node)));
 }
 
 /* What to do about a participant that runs but counts as silent; NULL for any other. */
@@ -204,7 +202,7 @@ static int lost_holders(const struct seen *s, int placement, node_id holder[REPL
     for (int i = 0; i < m->replicas; i++) {
         if (m->replica[i].state != REPLICA_FULL)
             continue;
-        if (!is_missing(s, m->replica[i].node))
+        if (s->silent_ms[m->replica[i].node] == 0)
             return 0;
         holder[n++] = m->replica[i].node;
     }
@@ -371,8 +369,8 @@ static node_id kept_holder(const struct seen *s, int placement)
     for (int i = 0; i < m->replicas; i++) {
         if (m->replica[i].state != REPLICA_FULL)
             continue;
-        heard += !is_missing(s, m->replica[i].node);
-        if (silent == 0 && is_missing(s, m->replica[i].node))
+        heard += s->silent_ms[m->replica[i].node] == 0;
+        if (silent == 0 && s->silent_ms[m->replica[i].node] != 0)
             silent = m->replica[i].node;
     }
     bool kept = heard > 0 && heard < m->least && !s->view->cluster->placement[placement].merge;

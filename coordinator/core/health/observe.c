@@ -223,7 +223,7 @@ struct node_trouble coordinator_trouble(const struct coordinator *c, node_id nod
     const struct health_node *n = &c->health.node[node];
     int i = coordinator_index(c, node);
     bool failure = n->last.kind == TROUBLE_STALLED_DISK || n->last.kind == TROUBLE_UNANSWERED;
-    if (!c->member)
+    if (!c->member || leases_unused_by(c, node))
         return (struct node_trouble){0};
     if (failure && was_just_late(n, now_us))
         return n->last;

@@ -50,7 +50,7 @@ bool leases_any_lost(const struct coordinator *c, const struct node_set *nodes)
 uint64_t coordinator_silent_us(const struct coordinator *c, node_id participant, uint64_t now_us)
 {
     uint64_t silent_us = now_us - c->maps.heard_us[participant];
-    return silent_us >= LEASE_LOST_US ? silent_us : 0;
+    return silent_us >= LEASE_LOST_US && !leases_unused_by(c, participant) ? silent_us : 0;
 }
 
 bool coordinator_hears_no_room(const struct coordinator *c, node_id participant)
@@ -104,6 +104,13 @@ struct node_set coordinator_unleased(const struct coordinator *c)
         if (c->is_participant[node] && s->since_us[node] == 0)
             node_set_add(&missing, node);
     return missing;
+}
+
+bool leases_unused_by(const struct coordinator *c, node_id node)
+{
+    const int i = coordinator_index(c, node);
+    return !c->maps.leased && c->maps.map == c->maps.first && c->up[node] != 0 &&
+           (i < 0 ? c->maps.since_us[node] : c->health.peer[i].received_us) == 0;
 }
 
 static void note_leased(struct coordinator *c)

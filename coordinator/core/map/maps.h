@@ -306,6 +306,9 @@ void leases_roll(struct coordinator *c, const struct event *e);
 struct copied leases_copied(const struct coordinator *c, node_id node, int placement);
 /* Whether nothing was heard of the node for LEASE_LOST_US. */
 bool leases_lost(const struct coordinator *c, node_id node);
+/* Returns whether the node is connected, but still runs without leases, as one with protocol 6 can.
+ * It then neither asks for one nor reports its health, and its silence is no fault. */
+bool leases_unused_by(const struct coordinator *c, node_id node);
 /* Whether this coordinator started too recently to tell if the node is lost. */
 bool leases_undetermined(const struct coordinator *c, node_id node);
 /* Whether the node has not been heard since this coordinator started, a short while ago. The nodes

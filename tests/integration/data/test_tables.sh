@@ -82,6 +82,8 @@ refuses() { # SENTENCE REGEX ARGUMENTS...
     fails "$sentence" 65 "$regex" load --prefix dc1/refused/ "$@"
 }
 refuses 'a code page is asked for' 'line 2: .*0xfc is not UTF-8; .*--encoding' <(printf 'id,name\n1,M\xfcller\n')
+refuses 'so is the byte order' 'no line break.*UTF-16BE' --encoding UTF-16LE <(printf 'id,name\n1,a\n' | iconv -t UTF-16BE)
+ok 'but a table may have only its header' load --encoding UTF-16BE <(printf 'id,name\n' | iconv -t UTF-16BE)
 refuses 'a title is named' 'line 3: .*--skip' title-and-total.csv
 refuses 'a total is named' 'line 8: .*a total.*--skip 8' --skip 1-2 title-and-total.csv
 refuses 'two columns of one name are' "columns 2 and 3 are both named 'x'" <(printf 'id,x,x\n1,2,3\n')

@@ -16,7 +16,12 @@ BUILD=$old ok 'the released cluster starts' start_all || finish
 declare -A loads=()
 load_begin old "$old"
 load_begin new "$NEW"
-for node in dc1-c dc2-c dc3-c dc1-p dc2-p; do ok "$node is upgraded" replace $node "$NEW"; done
+for node in dc1-c dc2-c dc3-c dc1-p dc2-p; do
+    ok "$node is upgraded" replace $node "$NEW"
+    [ $node != dc1-c ] || sleep 3 # The other nodes would now count as silent.
+    ok '... and the cluster is ready for the next step' "$ASSENT" wait --timeout "${DEADLINE}s" || finish
+done
+like 'status names the participant that remains' "$("$ASSENT" status)" 'until dc3-p has asked for a lease once: start or upgrade it'
 sed 's/retention: .*/retention: 2h/' "$ASSENT_CLUSTER" >"$cluster/next.yaml"
 fails 'the cluster cannot change while a participant has no lease' 78 'upgrade dc3-p first' "$ASSENT" apply --yes "$cluster/next.yaml"
 ok 'dc3-p is upgraded' replace dc3-p "$NEW"

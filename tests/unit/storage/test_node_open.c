@@ -77,6 +77,7 @@ static void begin(enum role role)
     r.node[1] = (struct cluster_node){.id = PARTICIPANT, .name = "p", .role = ROLE_PARTICIPANT};
     r.cluster = (struct cluster){.name = "test",
                                  .epoch = 1,
+                                 .lease_ms = LEASE_MS_DEFAULT,
                                  .set_hash = 9,
                                  .datacenters = 1,
                                  .nodes = 2,

@@ -369,6 +369,10 @@ static void text_is_utf8_unless_an_option_names_its_encoding(void **state)
     refused(o, TEXT("k\0,\0v\0\n\0"), "0:1", "--encoding UTF-16LE");
     gives(OPTIONS(.value_column = "v", .encoding = "windows-1252"), TEXT("k,v\n\xfc,1"), wanted);
     refused(o, TEXT("k,v\n\xfc,1\n"), "1:2", "--encoding windows-1252");
+    gives(OPTIONS(.value_column = "v", .encoding = "utf8"), TEXT("\xef\xbb\xbfk,v\n\xc3\xbc,1"),
+          wanted);
+    refused(OPTIONS(.encoding = "windows-1252"), TEXT("\xef\xbb\xbfk,v\n\xc3\xbc,1"), "0:1",
+            "marked as UTF-8");
     refused(o, TEXT("k,v\n\xc3\xbc,1\na,\xfc\n"), "2:3", "correct this place");
     refused(o, TEXT("k,v\na,\xed\xa0\x80\n"), "1:2", "not UTF-8");
     refused(o, TEXT("k,v\na,1\0\n"), "1:2", "a zero byte");

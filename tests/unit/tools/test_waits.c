@@ -224,15 +224,6 @@ static void who_has_never_asked_for_a_lease_is_waited_for(void **state)
     says(2, "unleased.5 1");
     assert_waits("no lost replica is dropped until p2 has asked for a lease once",
                  "start or upgrade it");
-
-    /* The keys of a participant that runs without leases are not lost. */
-    for (int i = 0; i < 3; i++)
-        says(i, "silent.4 7000\nunleased.4 1");
-    struct wait *waits = waits_find(state_of_nodes(&w.view, w.node));
-    assert_non_null(strstr(waits[0].text, "until p1 has asked for a lease"));
-    for (const struct wait *wait = waits; wait->text[0] != '\0'; wait++)
-        assert_null(strstr(wait->text, "--accept-data-loss"));
-    free(waits);
 }
 
 static void who_runs_and_is_not_heard_should_look_at_its_log(void **state)

@@ -290,6 +290,13 @@ static int check(struct load *l)
             load_show_progress(l, "rows checked", row.number);
     }
     load_clear_progress(l);
+    const char *encoding = ((const struct load_call *)l->call->own)->rows.encoding;
+    /* In the wrong byte order or width, a whole table reads as one long header. */
+    if (got == ROWS_END && row.number == 1 && row.line == 1 && encoding != NULL &&
+        l->size > sizeof(uint32_t))
+        return load_fail(l, EX_DATAERR,
+                         "the text has no line break in this encoding: check --encoding, "
+                         "including its byte order, as in UTF-16BE");
     if (got == ROWS_END) {
         const char *remark = rows_remark(l->rows);
         if (remark != NULL || row.number == 1)
