@@ -72,7 +72,11 @@ static const char *fault_of(const struct cluster_state *state, const struct node
         return "has a full disk";
     if (node->unconfirmed != 0 || !is_heard(state, node, stopping))
         return "is not heard by every coordinator";
-    if ((node->has.map && node->map != state->view->map->number) ||
+    /* Without leases, a coordinator gives the first map the number of the epoch. */
+    const uint32_t map = state->view->map->number;
+    const bool has_first =
+        map == 1 && node_may_lack_leases(node) && node->map == state->view->cluster->epoch;
+    if ((node->has.map && node->map != map && !has_first) ||
         (node->has.file_of_map && node->file_of_map != state->view->map->described))
         return "does not have the current cluster map";
     if (node->has.has_lease && node->has_lease == 0)

@@ -278,7 +278,7 @@ is 'its report has that, too' "$(json "$WORK/failed/report.json" verdict) $(json
 
 # All workloads run on majority prefixes. The primary in ams is killed, and a standby must take over.
 {
-    sed -e '/^faults:/,$d' -e 's/^duration: .*/duration: 16s/' -e 's/^times:/&\n  lease: 1200ms/' "$SCENARIO"
+    sed -e '/^faults:/,$d' -e 's/^duration: .*/duration: 16s/' "$SCENARIO"
     echo 'placement: [{prefix: all/, writes: majority}, {prefix: p/, writes: majority}]'
     echo 'faults: [{kind: kill, at: 0s, for: 8s, target: ams}]'
 } >"$WORK/majority.yaml"
@@ -288,7 +288,6 @@ majority_spoiled() {
 refused 'an unknown way of writing is refused' 64 'writes "most" is unknown' run "$(majority_spoiled most 's/writes: majority/writes: most/')"
 refused 'a prefix that no workload uses is refused' 64 'no prefix "p/ams-c/"' run "$(majority_spoiled prefix 's|prefix: p/|&ams-c/|')"
 refused 'a prefix cannot be listed twice' 64 '"all/" is listed twice' run "$(majority_spoiled twice 's|prefix: p/|prefix: all/|')"
-refused 'a majority prefix needs leases' 64 "'writes: majority' needs times.lease" run "$(majority_spoiled lease '/lease:/d')"
 like '--dry-run prints the placement' "$("$CHAOS" run "$WORK/majority.yaml" --dry-run)" '^  - \{prefix: p/, writes: majority\}$'
 
 majority=(majority run "$WORK/majority.yaml" --seed "$SEED" --quiet)

@@ -3,7 +3,7 @@
 # shellcheck disable=SC1091 # The path of lib.sh is computed.
 . "$(dirname "$0")/../lib.sh"
 
-# Without leases, the replica is not dropped and copied again.
+# The returning replica copies only the writes that it has missed, so the injected key stays.
 cat >"$WORK/scenario.yaml" <<'END'
 duration: 1h
 calm: 1s

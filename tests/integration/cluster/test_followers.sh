@@ -116,9 +116,6 @@ children=()
 
 # ---- files that cannot be ----
 
-sed '/^  lease:/d; /writes: majority/d' "$cluster/switched.yaml" >"$cluster/bad.yaml"
-fails 'followers need leases' 78 "it has followers, and they need leases: write 'lease: 1200ms'" \
-    "$ASSENT" apply --client app --yes "$cluster/bad.yaml"
 sed "/^    followers:/,\$s/dc1-p/dc2-p/" "$cluster/switched.yaml" >"$cluster/bad.yaml"
 fails 'a participant does not follow itself' 78 'it names participant "dc2-p" twice' \
     "$ASSENT" apply --client app --yes "$cluster/bad.yaml"
