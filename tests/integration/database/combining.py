@@ -24,7 +24,7 @@ KINDS = {
     "no-key": (2, {"CHECK_FAILED"}),
     "scarce": (4, {None, "SQL_FAILED"}),
     "text": (8, {None}),
-    "number": (2, {None}),
+    "number": (2, {"SQL_FAILED"}),
     "withdrawal": (6, {None, "SQL_FAILED"}),
     "repeated": (6, {None}),
     "cancelled": (4, {None, "ROLLED_BACK"}),
@@ -114,7 +114,7 @@ def statements(payee, combines, attempt=0):
     assert tally["scarce"] == min(STOCK, sum(kind == "scarce" for kind, *_ in outcomes.values()))
     assert tally["withdrawal"] == min(STOCK, sum(kind == "withdrawal" for kind, *_ in outcomes.values()))
     typed = Counter(column("ledger", f"SELECT concat(word, n) FROM typed WHERE id LIKE '{prefix}%'"))
-    assert typed == Counter({"true": tally["text"], "1": tally["number"]}), typed
+    assert typed == Counter({"true": tally["text"]}), typed
     for database in "ledger", payee:
         assert sorted(column(database, f"SELECT id FROM entry WHERE id LIKE '{prefix}%'")) == committed
     assert column(payee, "SELECT n FROM counter ORDER BY id") == [tally["hot"], STOCK, 0, 4, 4]

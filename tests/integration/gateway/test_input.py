@@ -44,10 +44,11 @@ class Input(Case):
         self.assertEqual(([each.code for each in served], gateway.value(key)), ([200] * 3, "3"))
         self.assertRegex(gateway.call("GET", "/metrics").body, rb"\nassent_gateway_outdated_requests_total\S* 2\n")
         self.assertEqual(len(re.findall("gateway.outdated_package.*assent-go", gateway.log.read_text())), 1)
-        warning = "WARNING: package 'assent-go' at the gateway '\\w+' runs a release of Assent that is too old: install 0.6.0"
-        eventually(lambda: re.search(warning, subprocess.check_output([BUILD / "assent", "status"], text=True)))
-        status = json.loads(subprocess.check_output([BUILD / "assent", "status", "-o", "json"]))
-        self.assertRegex("".join(status["outdated"]), "^package 'assent-go' at the gateway '\\w+'$")
+        warning = "WARNING: package 'assent-go' at the gateway 'app' runs .* too old: install 0.6.0"
+        command = [BUILD / "assent", "status", "--client=app"]
+        eventually(lambda: re.search(warning, subprocess.check_output(command, text=True)))
+        status = json.loads(subprocess.check_output([*command, "-o", "json"]))
+        self.assertEqual(status["outdated"], ["package 'assent-go' at the gateway 'app'"])
 
     def test_bad_operations_name_their_cause_and_do_not_use_up_the_id(self) -> None:
         id, key = fresh(), fresh()
