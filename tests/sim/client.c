@@ -323,6 +323,9 @@ struct call *client_read(struct client *c, struct blob *ops, const struct client
                                  .stale_ms = how->stale_ms,
                                  .watch = how->watch};
     call->text = ops;
+    call->follows_database = how->database != NULL;
+    if (call->follows_database)
+        snprintf(config.where, sizeof config.where, "%s", how->database);
     if (how->node != 0)
         config.replica[config.replicas++] = how->node;
     else
@@ -438,11 +441,13 @@ static void hear_map(struct client *c, const struct msg *m)
     struct call *call, *next;
     LIST_FOREACH_SAFE (call, &c->calls, link, next) {
         struct read_config place = call->read.config;
-        if (call->kind != CALL_READ || !call->begun ||
+        if (call->kind != CALL_READ || !call->begun || call->read.state == READ_DONE ||
             place_again(c->views.newest, &place) != ASSENT_OK)
             continue;
         read_place_anew(&call->read, &place);
-        if (step(call, tick))
+        if (call->follows_database) /* The map can arrive during the callback of another call. */
+            sim_at(c->sim, &call->timer, c->sim->now_us);
+        else if (step(call, tick))
             call_finish(call);
     }
 }

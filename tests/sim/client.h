@@ -22,6 +22,7 @@ struct call {
     struct client *client;
     enum call_kind kind;
     bool begun;
+    bool follows_database;  /* It is a read with a database in its client_reading. */
     struct pursuit pursuit; /* of a commit or question */
     struct read read;
     struct order order;
@@ -83,6 +84,7 @@ struct call *client_ask(struct client *c, const struct txid *txid, uint64_t time
                         void (*done)(struct call *call), void *arg);
 /* How a read is asked for. */
 struct client_reading {
+    const char *database; /* Unless it is NULL, the read follows this database to a new owner. */
     enum read_level level;
     hlc_ts at;
     uint32_t stale_ms;

@@ -25,5 +25,5 @@ is 'the run fails' $? 1
 like 'verify names the key' "$(jq -c '.judgements[] | select(.name == "verify")' "$WORK/run/report.json")" \
     '"verdict":"failed"' 'all/injected differs'
 like 'a check that does not apply is named' "$(cat "$WORK/out"; jq -c .skipped "$WORK/run/report.json")" \
-    '^  skipped   progress: no probes ran' '"name":"progress"'
+    '^  skipped   progress: no fault left a healthy majority' '"name":"progress"'
 finish

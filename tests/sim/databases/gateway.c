@@ -56,10 +56,12 @@ static void ask(struct request *r, struct participants databases, struct txid tx
                               .key = bytes_of_text(key.text),
                               .value = bytes_of(txid.b, TXID_BYTES)};
         r->ledger = shop ? r->ledger : databases.id[r->awaited];
-        client_read(
-            r->gateway, ops_encode(&op, 1),
-            &(struct client_reading){.level = READ_EVENTUAL, .node = shop ? SHOP_NODE : owner},
-            left_us(r), on_answer, r);
+        const node_id node = shop ? SHOP_NODE : owner;
+        const struct client_reading how = {.level = READ_EVENTUAL,
+                                           .node = node,
+                                           .database =
+                                               view_database_name(client_view(r->gateway), node)};
+        client_read(r->gateway, ops_encode(&op, 1), &how, left_us(r), on_answer, r);
     }
     if (databases.n == 0)
         step_after(r, 0, ASSENT_OK);
