@@ -22,11 +22,24 @@ def numbers(rule: SectionProxy) -> str:
     return ", ".join(rule["numbers"].split())
 
 
+def pattern(rule: SectionProxy, separator: str, flags: str = "") -> str:
+    text = flags + rule["pattern"].replace("\n", "")
+    return separator.join(json.dumps(text[at:at + 80]) for at in range(0, len(text), 80))
+
+
+def rows(rule: SectionProxy, form: str) -> list[str]:
+    """The form takes a row's name and its list."""
+    pairs = (line.split(":") for line in rule["table"].strip().splitlines())
+    return [form % (json.dumps(name), ", ".join(map(json.dumps, words.split()))) for name, words in pairs]
+
+
 def python(name: str, rule: SectionProxy) -> str:
     if "text" in rule:
         value = "(\n    " + literal(rule, "\n    ") + ")"
+    elif "table" in rule:
+        value = "{\n" + "".join(rows(rule, "    %s: [%s],\n")) + "}"
     else:
-        value = f're.compile(r"{rule["pattern"]}", re.I)' if "pattern" in rule else f"[{numbers(rule)}]"
+        value = f"re.compile(\n    {pattern(rule, '\n    ')}, re.I)" if "pattern" in rule else f"[{numbers(rule)}]"
     return f"# {rule['about']}\n{name} = {value}\n"
 
 
@@ -34,8 +47,10 @@ def javascript(name: str, rule: SectionProxy) -> str:
     if "text" in rule:
         text = literal(rule, " +\n  ")
         value = f" template(\n  {text},\n)" if "%s" in text else f"\n  {text}"
+    elif "table" in rule:
+        value = " {\n" + "".join(rows(rule, "  %s: [%s],\n")) + "}"
     else:
-        value = f" /{rule['pattern']}/i" if "pattern" in rule else f" [{numbers(rule)}]"
+        value = f' new RegExp(\n  {pattern(rule, " +\n  ")}, "i")' if "pattern" in rule else f" [{numbers(rule)}]"
     return f"// {rule['about']}\nexport const {name} ={value};\n"
 
 
@@ -43,7 +58,12 @@ def go(name: str, rule: SectionProxy) -> str:
     if "text" in rule:
         return f"// {rule['about']}\nconst {name} = " + literal(rule, " +\n\t") + "\n"
     if "pattern" in rule:
-        return f"// {rule['about']}\nvar {name} = regexp.MustCompile({json.dumps('(?i)' + rule['pattern'])})\n"
+        return f"// {rule['about']}\nvar {name} = regexp.MustCompile({pattern(rule, ' +\n\t', '(?i)')})\n"
+    if "table" in rule:
+        width = max(len(line.partition(":")[0]) for line in rule["table"].splitlines()) + 4
+        body = "".join(f"\t{key + ':':{width}}{rest}" for key, rest in (
+            row.split(":") for row in rows(rule, "%s:{%s},\n")))
+        return f"// {rule['about']}\nvar {name} = map[string][]string{{\n{body}}}\n"
     return f"// {rule['about']}\nvar {name} = []int{{{numbers(rule)}}}\n"
 
 
@@ -51,7 +71,10 @@ def java(name: str, rule: SectionProxy) -> str:
     if "text" in rule:
         field = f"String {name} =\n            " + literal(rule, "\n            + ")
     elif "pattern" in rule:
-        field = f"Pattern {name} = Pattern.compile({json.dumps('(?i)' + rule['pattern'])})"
+        field = f"Pattern {name} = Pattern.compile(\n            {pattern(rule, '\n            + ', '(?i)')})"
+    elif "table" in rule:
+        entries = ",".join(rows(rule, "\n            %s, Set.of(%s)"))
+        field = f"java.util.Map<String, Set<String>> {name} = java.util.Map.of({entries})"
     else:
         field = f"Set<Integer> {name} = Set.of({numbers(rule)})"
     return f"    /** {rule['about']} */\n    static final {field};\n"

@@ -4,13 +4,16 @@
 const template = (text) => (...values) => text.replace(/%s/g, () => values.shift() ?? "");
 
 // The gateway gives this suffix to the later attempts of an id, so an application's own id must not have it.
-export const ATTEMPT_SUFFIX = /~attempt-[0-9]+$/i;
+export const ATTEMPT_SUFFIX = new RegExp(
+  "~attempt-[0-9]+$", "i");
 
 // A serialization failure, a deadlock, a lock timeout, or no free slot for a lock or a prepared transaction.
-export const CONFLICT_STATE = /^(40001|40P01|55P03|53200)$/i;
+export const CONFLICT_STATE = new RegExp(
+  "^(40001|40P01|55P03|53200)$", "i");
 
 // The connection is lost, or the server does not accept one at the moment.
-export const LOSS_STATE = /^(0800[0136]|08S01|08P01|57P0[1235])$/i;
+export const LOSS_STATE = new RegExp(
+  "^(0800[0136]|08S01|08P01|57P0[1235])$", "i");
 
 // MariaDB and MySQL have no specific SQLSTATE for some conflicts, deadlocks and lock timeouts.
 export const CONFLICT_NUMBERS = [1020, 1205, 1213, 1613, 1614, 3572];
@@ -41,7 +44,8 @@ export const HAS_ONLY_READ =
   "<> 'AccessShareLock'))";
 
 // It matches the command tag of a statement that has written.
-export const CHANGED_ROWS = /^(INSERT 0|UPDATE|DELETE|MERGE) [1-9]/i;
+export const CHANGED_ROWS = new RegExp(
+  "^(INSERT 0|UPDATE|DELETE|MERGE) [1-9]", "i");
 
 // It returns a row if the branch is prepared. Otherwise the server would log a rollback as an error.
 export const IS_PREPARED = template(
@@ -49,13 +53,16 @@ export const IS_PREPARED = template(
 );
 
 // After a COMMIT that fails with such an SQLSTATE, or with none, the transaction may have committed.
-export const INCONCLUSIVE_STATE = /^($|08|40003|57P|58|XX)/i;
+export const INCONCLUSIVE_STATE = new RegExp(
+  "^($|08|40003|57P|58|XX)", "i");
 
 // A request that fails with such an SQLSTATE has prepared nothing. Other errors can follow a successful prepare.
-export const REJECTED_PREPARE = /^(0A|2[23D]|25P0[12]|34|3B|40001|40P01|P0)/i;
+export const REJECTED_PREPARE = new RegExp(
+  "^(0A|2[23D]|25P0[12]|34|3B|40001|40P01|P0)", "i");
 
 // It matches the SQLSTATE, a space and the message of a prepare after NOTIFY or LISTEN, in any language.
-export const NOTIFY_REJECTION = /^0A000 .*NOTIFY/i;
+export const NOTIFY_REJECTION = new RegExp(
+  "^0A000 .*NOTIFY", "i");
 
 // It follows the server's message. The participant has the same text.
 export const NOTIFY_ADVICE =
@@ -67,9 +74,10 @@ export const COUNT_WRITES =
   "SHOW SESSION STATUS WHERE Variable_name IN ('Handler_write', 'Handler_update', 'Handler_delete')";
 
 // A branch in MariaDB or MySQL that has sent such a statement counts as one that has written.
-export const WRITING_STATEMENT = /^\s*(INSERT|UPDATE|DELETE|REPLACE)\b/i;
+export const WRITING_STATEMENT = new RegExp(
+  "^\\s*(INSERT|UPDATE|DELETE|REPLACE)\\b", "i");
 
-// The user lock proves that a session is this connection's, also after a restart or a failover of the server.
+// The user lock proves that a session is this block's, also after a restart or a failover of the server.
 export const TAKE_MARK = template(
   "DO GET_LOCK('assent-block-%s', 0)",
 );

@@ -3,13 +3,16 @@
 import re
 
 # The gateway gives this suffix to the later attempts of an id, so an application's own id must not have it.
-ATTEMPT_SUFFIX = re.compile(r"~attempt-[0-9]+$", re.I)
+ATTEMPT_SUFFIX = re.compile(
+    "~attempt-[0-9]+$", re.I)
 
 # A serialization failure, a deadlock, a lock timeout, or no free slot for a lock or a prepared transaction.
-CONFLICT_STATE = re.compile(r"^(40001|40P01|55P03|53200)$", re.I)
+CONFLICT_STATE = re.compile(
+    "^(40001|40P01|55P03|53200)$", re.I)
 
 # The connection is lost, or the server does not accept one at the moment.
-LOSS_STATE = re.compile(r"^(0800[0136]|08S01|08P01|57P0[1235])$", re.I)
+LOSS_STATE = re.compile(
+    "^(0800[0136]|08S01|08P01|57P0[1235])$", re.I)
 
 # MariaDB and MySQL have no specific SQLSTATE for some conflicts, deadlocks and lock timeouts.
 CONFLICT_NUMBERS = [1020, 1205, 1213, 1613, 1614, 3572]
@@ -43,20 +46,24 @@ HAS_ONLY_READ = (
     "<> 'AccessShareLock'))")
 
 # It matches the command tag of a statement that has written.
-CHANGED_ROWS = re.compile(r"^(INSERT 0|UPDATE|DELETE|MERGE) [1-9]", re.I)
+CHANGED_ROWS = re.compile(
+    "^(INSERT 0|UPDATE|DELETE|MERGE) [1-9]", re.I)
 
 # It returns a row if the branch is prepared. Otherwise the server would log a rollback as an error.
 IS_PREPARED = (
     "SELECT 1 FROM pg_catalog.pg_prepared_xacts WHERE gid = '%s'")
 
 # After a COMMIT that fails with such an SQLSTATE, or with none, the transaction may have committed.
-INCONCLUSIVE_STATE = re.compile(r"^($|08|40003|57P|58|XX)", re.I)
+INCONCLUSIVE_STATE = re.compile(
+    "^($|08|40003|57P|58|XX)", re.I)
 
 # A request that fails with such an SQLSTATE has prepared nothing. Other errors can follow a successful prepare.
-REJECTED_PREPARE = re.compile(r"^(0A|2[23D]|25P0[12]|34|3B|40001|40P01|P0)", re.I)
+REJECTED_PREPARE = re.compile(
+    "^(0A|2[23D]|25P0[12]|34|3B|40001|40P01|P0)", re.I)
 
 # It matches the SQLSTATE, a space and the message of a prepare after NOTIFY or LISTEN, in any language.
-NOTIFY_REJECTION = re.compile(r"^0A000 .*NOTIFY", re.I)
+NOTIFY_REJECTION = re.compile(
+    "^0A000 .*NOTIFY", re.I)
 
 # It follows the server's message. The participant has the same text.
 NOTIFY_ADVICE = (
@@ -68,9 +75,10 @@ COUNT_WRITES = (
     "SHOW SESSION STATUS WHERE Variable_name IN ('Handler_write', 'Handler_update', 'Handler_delete')")
 
 # A branch in MariaDB or MySQL that has sent such a statement counts as one that has written.
-WRITING_STATEMENT = re.compile(r"^\s*(INSERT|UPDATE|DELETE|REPLACE)\b", re.I)
+WRITING_STATEMENT = re.compile(
+    "^\\s*(INSERT|UPDATE|DELETE|REPLACE)\\b", re.I)
 
-# The user lock proves that a session is this connection's, also after a restart or a failover of the server.
+# The user lock proves that a session is this block's, also after a restart or a failover of the server.
 TAKE_MARK = (
     "DO GET_LOCK('assent-block-%s', 0)")
 

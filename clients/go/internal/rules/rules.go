@@ -64,7 +64,7 @@ const CountWrites = "SHOW SESSION STATUS WHERE Variable_name IN ('Handler_write'
 // A branch in MariaDB or MySQL that has sent such a statement counts as one that has written.
 var WritingStatement = regexp.MustCompile("(?i)^\\s*(INSERT|UPDATE|DELETE|REPLACE)\\b")
 
-// The user lock proves that a session is this connection's, also after a restart or a failover of the server.
+// The user lock proves that a session is this block's, also after a restart or a failover of the server.
 const TakeMark = "DO GET_LOCK('assent-block-%s', 0)"
 
 // It takes QUERY or CONNECTION, and a mark. It fails unless a session of this server holds that mark.

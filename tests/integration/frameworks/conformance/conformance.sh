@@ -23,6 +23,7 @@ conformance_tables() {
         "$db" "DELIMITER //
             CREATE FUNCTION trial_write(new varchar(80)) RETURNS int BEGIN INSERT INTO trial VALUES (new); RETURN 1; END //"
     done
+    shop 'CREATE TABLE trial_pair (n int PRIMARY KEY, kind int, KEY (kind)); INSERT INTO trial_pair VALUES (1, 0), (2, 0)'
     shop 'CREATE TABLE trial_aria (n int) ENGINE=Aria'
     ledger 'CREATE TABLE trial_deferred (n int UNIQUE INITIALLY DEFERRED); GRANT ALL ON trial TO PUBLIC'
     ledger "CREATE TABLE trial_fatal (n int); CREATE FUNCTION trial_die() RETURNS trigger LANGUAGE plpgsql

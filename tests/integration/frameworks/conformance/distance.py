@@ -9,16 +9,6 @@ ATTEMPTS = 30
 PREPARE = re.compile(b"PREPARE TRANSACTION|XA PREPARE")
 # In MySQL, an overlapping prepare begins with this lock. Some drivers send the rest in a further request.
 BRANCH_LOCK = re.compile(rb"DO GET_LOCK\('assent-[0-9a-f]{16}-")
-# These drivers send the begin with the first statement in PostgreSQL.
-JOINED = {"django-settings", "jta", "spring"}
-# These drivers need a request to parse a new statement in PostgreSQL, with or without Assent.
-PARSING = {"session+asyncpg+asyncmy"}
-# Without the one-phase setting, these need a request for the guard in PostgreSQL. docs/performance.md says why.
-GUARDING = {"psycopg2+MySQLdb"}
-# MySQL's driver asks whether the session is read-only before the adapter's statement, with or without Assent.
-CONNECTOR_J = {"jta", "spring"}
-# Without their options, it and Prisma's driver need a request to allow several statements, as the manual says.
-SWITCHING = {"prisma"} | (set() if "allowMultiQueries" in os.environ.get("DATABASES", "") else CONNECTOR_J)
 
 
 class Rounds:
@@ -64,12 +54,12 @@ def excess_trips(relay, new_trial, modes, servers):
         second = "row depot" if "depot" in servers else "row shop" if "shop" in trial.databases else "put"
         faults = trial.run([*modes, "distant", "row ledger", second, "return committed"])
         relay.travel, relay.step = before
-        driver = trial.driver if "ledger" in servers else None
-        budget = 2 + 2 * len(servers) - (driver in JOINED) + (driver in PARSING) + (driver in GUARDING and not modes)
+        joins, parses = ("ledger" in servers and each in trial.traits for each in ("joined-begin", "parsing"))
+        budget = 2 + 2 * len(servers) - joins + parses
         budget -= "pair" in modes  # The two begins take only one round trip together.
-        switch = "depot" in servers and trial.driver in SWITCHING
-        budget += switch + ("depot" in servers and trial.driver in CONNECTOR_J)
-        locked = rounds.since(trial.id) - (driver in PARSING and "shop" not in servers) - switch
+        switch = "depot" in servers and "switching" in trial.traits
+        budget += switch + ("depot" in servers and "asks-read-only" in trial.traits)
+        locked = rounds.since(trial.id) - (parses and "shop" not in servers) - switch
         if faults or rounds.count <= budget and locked == 2:
             return faults
     return [f"{rounds.count} round trips to {servers}: {[(n, text[:70]) for n, text in rounds.requests]}"]

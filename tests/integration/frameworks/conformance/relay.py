@@ -104,9 +104,8 @@ class Handler(BaseHTTPRequestHandler):
         branch["keep_ms"] = HOUR_MS if self.server.keeps_names and branch["keep_ms"] else 0
         if self.server.impaired:
             branch["impaired"] = True
-        if self.server.distant:
-            branch["overlap_ms"] = 0
         template = branch["template"]
+        template["distant"] |= self.server.distant
         for member in "time_ms", "earliest_ms", "latest_ms":
             template[member] += JUMPS_MS.get(self.server.names, 0)
         extra = [sql for database, sql in self.server.in_prepare if self.path.startswith(f"/v1/branches/{database}")]

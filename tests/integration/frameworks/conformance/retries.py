@@ -21,6 +21,7 @@ CALLERS = ["no id", "an id", "a concurrent call"]
 REFUSAL = 401, b'{"status": "refused", "reason": "UNAUTHORIZED", "message": "from the proxy"}'
 OTHER_WORK = b'{"ops": [{"op": "delete", "key": "dc1/absent"}]}'
 FAILING_WORK = b'{"ops": [{"op": "check", "key": "dc1/absent", "exists": true}]}'
+ELSEWHERE = {"committed_in": ["archive"]}
 HURRIED_MS = 400  # A call whose fault lasts gives up after this time. Only the truth of its answer is checked.
 WITHIN_SECONDS = 3  # The adapters' branch timeout.
 SINGLES, PAIRS = 6, 3  # The size of the sample for each kind of caller.
@@ -152,6 +153,12 @@ def answering(status, word, reason, **members):
     return lambda request: (status, json.dumps({**failure, "id": request.path.rpartition("/")[2]}).encode())
 
 
+def committed_elsewhere(request):
+    forward("PUT", request.path.partition("?")[0], OTHER_WORK)
+    status, text = request.send()
+    return status, json.dumps({**json.loads(text), **ELSEWHERE}).encode()
+
+
 def outrun_before(*outcomes):
     return lambda request: (request.call.outrun(*outcomes), request.send())[1]
 
@@ -236,6 +243,9 @@ class Retries:
             yield f"a block is repeated after it has lost {loss[0]}", self.run("no id", first=loss), "committed", True
         yield "so is one whose idle session has timed out", self.run("no id", first=failing("57P05")), "committed", True
         yield "a block is not repeated after another error", self.run("an id", first=failing("22012")), "failed", False
+        for read in "SELECT n FROM trial_counter LOCK IN SHARE MODE", "SELECT 1 FROM trial WHERE id = '-' FOR UPDATE":
+            call = self.run("an id", first=("shop", "/* always */ " + read))
+            yield f"a block is repeated at a level that keeps the locks of {read}", call, "committed", True, call.runs == 2
         log = Path(os.environ["WORK"], "ledger.log")
         self.adapter.ask("locked-out")
         before, call = log.stat().st_size, self.run("no id")
@@ -287,6 +297,13 @@ class Retries:
             call = self.run("an id", id=mark + id)
             call.is_outrun = True
             yield "a second call finds that commit" + how, call, "reused", False, f"{id}~attempt-3" in call.said
+        call = self.run("an id", started=lambda call: (call.outrun(False), forward("DELETE", f"/v1/txn/{call.id}")))
+        yield "a cancellation ends all attempts of an id", call, "failed", False, call.runs == 0
+        for method, answer in (("GET", committed_elsewhere),
+                               ("PUT", answering(422, "refused", "ID_REUSED", outcome="committed", **ELSEWHERE))):
+            call = self.run("an id", around={method: answer})
+            yield f"an id that {method} finds committed only in other databases is an error", call, "failed", False, (
+                "archive" in call.said)
         call = self.run("an id", first=failing("40001"))
         yield "an id stays the same after a database's error", call, "committed", True, exists(call.id)
         call = self.run("an id", id=f"{uuid.uuid4().hex}~attempt-2")

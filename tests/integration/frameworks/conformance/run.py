@@ -1,5 +1,6 @@
 """Runs the scenarios through an adapter, and prints PASS or FAIL for each. Usage: run.py LANGUAGE COMMAND..."""
 
+import importlib
 import itertools
 import os
 import random
@@ -8,84 +9,40 @@ import select
 import signal
 import subprocess
 import sys
+import threading
 import time
 import uuid
+from configparser import ConfigParser
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
+from urllib.parse import unquote
 
 import assent
 import psycopg
 import pymysql
-from assent.rules import NOTIFY_ADVICE
 from distance import LatePrepare, excess_trips
 from failover import Failover
 from interrupts import Interrupts
 from relay import GENERATED_ID, Relay, forward
 from reports import Reports
-from retries import Retries
+from retries import FAILING_WORK, OTHER_WORK, Retries
 from traffic import Traffic
 
 WORK, DEADLINE = os.environ["WORK"], int(os.environ["DEADLINE"])
 DATABASES = os.environ["SERVERS"].split()
 LOG = Path(WORK, "ledger.log")
+RULES = ConfigParser(interpolation=None)
+RULES.read(Path(__file__).parents[4] / "clients/rules/rules.ini")
+NOTIFY_ADVICE = RULES["NOTIFY_ADVICE"]["text"].replace("\n", " ")
 
-# What a driver lets its package prevent at every isolation level:
-#   commit      a method that commits
-#   methods     also one that rolls back
-#   strings     COMMIT in SQL
-#   statements  all transaction control in SQL
-# A driver with no-calls lacks the methods that the scenarios call. One with no-kills sends the same messages as
-# another. One with only-traits shares its code with another, and runs only the scenarios that ask for a trait. One with
-# given-order enters the databases in the order in which the adapter passes or nests them. One with no-pooler names its
-# prepared statements, which PgBouncer 1.18 cannot pool. The other traits name optional steps.
-STRICT = "commit methods strings statements"
-SHARDS = "locked-out first-use pair crowded"
-DRIVERS = {
-    "python": {
-        "psycopg+pymysql": f"{STRICT} bypass fork xa-readers one-phase-kills nested given-order joins partial "
-                           "single-statements reconnect",
-        "psycopg2+MySQLdb": "commit strings statements bypass fork xa-readers given-order",
-        "dbutils": f"{STRICT} given-order",
-        "sqlalchemy": f"{STRICT} bypass hook after xa-readers nested listen shared joins locked-out crowded",
-        "django": f"{STRICT} bypass fork after robust xa-readers nested listen joins",
-        "django-settings": f"{STRICT} fork after robust nested listen shared queried given-order joins locked-out",
-        "session+psycopg+aiomysql": "strings statements hook after xa-readers no-calls no-kills no-snapshots",
-        "session+asyncpg+asyncmy": "hook after xa-readers no-calls no-kills no-snapshots no-pooler",
-        "psycopg-async": f"{STRICT} cancel only-postgresql nested",
-        "asyncpg": "cancel only-postgresql no-calls nested no-pooler",
-    },
-    "nodejs": {
-        "pools": f"{STRICT} cancel one-phase-kills joins partial single-statements {SHARDS}",
-        "clients": f"{STRICT} bypass cancel",
-        "knex": f"{STRICT} cancel nested joins partial",
-        "typeorm": f"{STRICT} cancel hook after no-kills nested listen shared joins partial",
-        "sequelize+adopted": f"{STRICT} native after no-kills nested shared ambient given-order",
-    },
-    "go": {"stdlib": f"strings statements cancel one-phase-kills joins partial {SHARDS}",
-           "pq": "strings statements cancel single-statements",
-           "pgxpool": f"{STRICT} bypass cancel joins partial {SHARDS}"},
-    "java": {
-        "jta": f"{STRICT} bypass hook robust one-phase one-phase-kills native quiet schema elsewhere id joins "
-               "locked-out first-use crowded single-statements",
-        "spring": "only-traits listen entity sequence replica read-only queried",
-    },
-}
-FRAMEWORKS = {"dbutils", "sqlalchemy", "django", "django-settings", "knex", "typeorm", "sequelize+adopted", "spring"}
-# LIBRARIES selects some of these instead of the drivers.
-LIBRARIES = {"nodejs": dict.fromkeys(["prisma", "drizzle", "kysely"], f"{STRICT} cancel one-phase-kills nested shared"),
-             "go": dict.fromkeys(["gorm", "sqlx", "ent"], "cancel one-phase-kills nested shared locked-out pair")}
-if chosen := os.environ.get("LIBRARIES", "").split():
-    DRIVERS = {language: {name: traits for name, traits in each.items() if name in chosen}
-               for language, each in LIBRARIES.items()}
-# Go takes an id only before the block.
-PACKAGES = {"python": "id one-phase native quiet elsewhere schema confirmation",
-            "nodejs": "id one-phase quiet schema elsewhere xa-readers confirmation",
-            "go": "one-phase native quiet elsewhere schema xa-readers confirmation", "java": "confirmation"}
+LANGUAGE = importlib.import_module(f"languages.{sys.argv[1]}")
+chosen = os.environ.get("LIBRARIES", "").split()
+DRIVERS = {name: LANGUAGE.LIBRARIES[name] for name in LANGUAGE.LIBRARIES if name in chosen} if chosen else LANGUAGE.DRIVERS
 HOOKS = {"python": "django"}  # The retry function is tested with this driver, if the first one has no hooks.
 LOSE = {"ledger": "SELECT pg_terminate_backend(pg_backend_pid())"}
-# These steps precede the block, and need the trait of the same name.
-MODES = ["one-phase", "elsewhere", "shared", "ambient", "replica", "read-only", "queried", "partial", "locked-out",
+# These steps precede the block. All but the first need the trait of the same name.
+MODES = ["two-phase", "elsewhere", "shared", "ambient", "replica", "read-only", "queried", "partial", "locked-out",
          "pair", "crowded"]
 # For each database, a statement that takes a lock without writing, and a query that returns a row if the lock is free.
 LOCKS = {name: ("SELECT n FROM trial_counter FOR UPDATE", "SELECT n FROM trial_counter FOR UPDATE SKIP LOCKED")
@@ -144,8 +101,7 @@ def random_steps(seed):
                             f"1 -- {text} \\n", "1 AS a$b$"])
 
     *queries, last = ("SELECT " + ", ".join(column() for _ in range(6)) for _ in range(6))
-    return ["needs statements", *(f"sql ledger {each}" for each in queries), f"bad ledger {last}; COMMIT",
-            "return failed"]
+    return [*(f"sql ledger {each}" for each in queries), f"bad ledger {last}; COMMIT", "return failed"]
 
 
 class Killed(Exception):
@@ -183,26 +139,24 @@ class Trial:
     def __init__(self, adapter, driver, traits):
         self.adapter, self.driver, self.traits = adapter, driver, traits
         self.databases = ["ledger"] if "only-postgresql" in traits else DATABASES
-        self.chosen, self.listens, self.late, self.is_dated = None, False, None, False
+        self.chosen, self.listens, self.late, self.is_dated, self.rival = None, False, None, False, None
         self.id = uuid.uuid4().hex
         self.written, self.faults = set(), []
-        self.used: list[str] = []  # The database of each statement.
+        self.marks: set[tuple[str, str]] = set()  # The user locks that the block has sent, each after its database.
         self.was_free: list[bool] = []  # Whether the lock was free at each response to a commit.
 
     def applies(self, steps):
         words = [[*step.split(), ""][:2] for step in steps]
-        if "only-traits" in self.traits and not any(verb in ["needs", *MODES] for verb, _ in words):
+        if "only-traits" in self.traits and not any(verb in ["needs", *MODES[1:]] for verb, _ in words):
             return False
         return all((verb != "needs" or word in self.traits) and (verb != "call" or "no-calls" not in self.traits)
                    and (verb != "kill" or "no-kills" not in self.traits)
                    and (verb != "snapshot" or "no-snapshots" not in self.traits)
-                   and (verb not in MODES or verb in self.traits)
+                   and (verb not in MODES[1:] or verb in self.traits)
                    and (word not in ("shop", "depot") or word in self.databases) for verb, word in words)
 
     def expect(self, wanted, *fields):
         answer = self.answer = self.adapter.ask(*fields)
-        if fields[0] in ("sql", "nested"):
-            self.used.append(fields[1])
         if answer.split()[0] not in wanted:
             self.faults.append(f"{' '.join(fields)}: {answer}")
         return answer.split()[0]
@@ -233,6 +187,8 @@ class Trial:
         relay.lookups, relay.names, relay.on_preflight, self.preflights = [], "", self.note_preflight, 0
         relay.impaired = next((step[9:] for step in steps if step.startswith("impaired ")), "")
         self.logged = LOG.stat().st_size
+        if "unmarked" in steps:
+            relay.step = self.note_marks
         snapshot = next((step[9:] for step in steps if step.startswith("snapshot")), None)
         begins = ["ok", "failed"] if "refusable" in steps else ["ok"]
         if (self.expect(begins, "begin") if snapshot is None else self.begin_snapshot(snapshot)) == "ok":
@@ -275,11 +231,56 @@ class Trial:
         if query(name, count) == before:
             self.faults.append(f"the {verb} has not committed")
 
-    def check_order(self) -> None:
+    def note_marks(self, moment, request, server="gateway"):
+        if moment == "request" and server in DATABASES[1:]:
+            self.marks |= {(server, mark.decode()) for mark in re.findall(rb"assent-block-\d+", request)}
+
+    def check_marks(self):
+        """A package may release a mark after the block has returned."""
+        deadline = time.monotonic() + DEADLINE
+        while (held := [mark for name, mark in self.marks if query(name, f"SELECT IS_USED_LOCK('{mark}')") != [None]]
+               ) and time.monotonic() < deadline:
+            time.sleep(0.02)
+        if held or not self.marks:
+            self.faults.append(f"of the marks {self.marks}, these are still held: {held}")
+
+    def escape(self, verb, name):
+        """The work either belongs to the block, or it is refused."""
+        text = f"dc1/trial/{self.id}" if name == "key" else f"INSERT INTO trial VALUES ('{self.id}')"
+        if self.expect(["ok", "error"], verb, *[name][:name != "key"], text) == "ok":
+            self.written.add((name, self.id))
+        elif "outside" not in self.answer.lower() and "join" not in self.answer and "REQUIRES_NEW" not in self.answer:
+            self.faults.append(f"the refusal names no remedy: {self.answer}")
+
+    def independent(self, name):
+        if name != "key":
+            return self.commits_alone("independent", name)
+        self.expect(["ok"], "independent-txn", key := f"dc1/trial/other-{self.id}")
+        if not db.get(key):
+            self.faults.append("the independent transaction has not committed")
+
+    def lose_deadlock(self, name):
+        """InnoDB's victim is the transaction with fewer changes, if both have written a non-transactional table."""
+        self.step("sql", name, "UPDATE trial_counter SET n = n + 1")
+        query(name, "BEGIN")
+        query(name, "INSERT INTO trial_myisam VALUES (1)")
+        query(name, f"INSERT INTO trial SELECT concat('other-{self.id}-', seq) FROM seq_1_to_100")
+        rival = threading.Thread(target=query, args=(name, "UPDATE trial_counter SET n = n + 1"))
+        rival.start()
+        self.step("bad", name, f"INSERT INTO trial VALUES ('other-{self.id}-1')")
+        return rival
+
+    def use_id(self, *outcomes):
+        """Earlier calls have decided the attempts of the id own-ID."""
+        for number, outcome in enumerate(outcomes, 1):
+            path = f"/v1/txn/own-{self.id}" + f"~attempt-{number}" * (number > 1)
+            body = {"cancelled": b"", "aborted": FAILING_WORK, "committed": OTHER_WORK}[outcome]
+            forward("PUT" if body else "DELETE", path, body)
+
+    def check_order(self, *wanted: str) -> None:
         databases = {node_of(db.new_branch(name).name): name for name in self.databases}
         found = [databases[node_of(branch)] for branch in relay.branches]
-        wanted = self.databases if "given-order" in self.traits else list(dict.fromkeys(self.used))
-        if found != wanted:
+        if found != list(wanted):
             self.faults.append(f"the request has listed {found} instead of {wanted}")
 
     def lock(self, name: str) -> None:
@@ -320,7 +321,29 @@ class Trial:
                     txn.sql(name, f"INSERT INTO trial VALUES ('other-{rest[0]}')")
                 txn.commit()
             case "ordered":
-                self.check_order()
+                self.check_order(*" ".join(rest).split())
+            case "escape" | "inner":
+                self.escape(verb, *rest)
+            case "txn" | "run":
+                self.escape(verb, "key")
+            case "independent":
+                self.independent(*rest)
+            case "late":
+                self.expect(["error"], verb, f"dc1/trial/{self.id}")
+            case "undone":
+                self.expect(["ok"], "put", f"dc1/trial/{self.id}")
+            case "victim":
+                self.rival = self.lose_deadlock(*rest)
+            case "earlier":
+                self.use_id(*" ".join(rest).split())
+            case "unmarked":
+                self.check_marks()
+            case "through-assent":
+                if not relay.branches:
+                    self.faults.append("no commit request has listed a branch")
+            case "mentions":
+                if " ".join(rest) not in self.answer:
+                    self.faults.append(f"the answer was {self.answer}")
             case "lock":
                 self.lock(*rest)
             case "held":
@@ -397,9 +420,11 @@ class Trial:
         return "".join(self.answer.split()[1:2])
 
     def end(self, verb, wanted):
-        usual, _, trait = wanted.partition(", or mixed without ")
         self.ended_ms = time.time_ns() // 10**6
-        answer = self.expect(usual.split(" or ") + ["mixed"] * (trait not in ["", *self.traits]), verb)
+        answer = self.expect(wanted.split(" or "), verb)
+        if self.rival:
+            self.rival.join()
+            query("shop", "ROLLBACK")
         if relay.hurried:
             return  # Kills.check() follows for all trials, after a single wait.
         self.await_branches()
@@ -417,7 +442,7 @@ class Trial:
 
     def check_requests(self, answer, committed):
         (id, age), *retries = relay.commits
-        if not re.fullmatch(self.chosen or GENERATED_ID, id) or answer == "unknown" and id not in self.answer:
+        if not re.fullmatch(self.chosen + r"(~attempt-\d)?" if self.chosen else GENERATED_ID, unquote(id)) or answer == "unknown" and id not in self.answer:
             self.faults.append(f"the id was {id}, and the answer was {self.answer}")
         elif self.is_dated and int(id[:12], 16) < self.ended_ms:
             self.faults.append("the id is older than the end of the block")
@@ -427,7 +452,7 @@ class Trial:
         if not is_first or not all(again == id and (age or "").isdigit() for again, age in retries):
             self.faults.append(f"the ids and ages of the requests were {relay.commits}")
         for name in {name for name, _ in self.written if committed} - {"ledger", "key"}:
-            if not query(name, f"SELECT id FROM trial WHERE BINARY id = '{id.encode().hex()}'"):
+            if not query(name, f"SELECT id FROM trial WHERE BINARY id = '{unquote(id).encode().hex()}'"):
                 self.faults.append(f"{name} has no evidence of the id")
 
     def await_branches(self):
@@ -535,11 +560,9 @@ def needless_probes(adapter, driver):
 def count_trips(adapter, driver, traits):
     places = [["ledger"]] if "only-postgresql" in traits else [["ledger"], ["shop"], ["ledger", "shop"]]
     places = [["depot"]] * ("depot" in DATABASES and len(places) > 1) + places
-    for modes in [[], ["one-phase"]][:1 + ("one-phase" in traits)]:
-        cases = [(modes, servers) for servers in places] + [([*modes, "pair"], places[-1])] * ("pair" in traits)
-        faults = (excess_trips(relay, lambda: Trial(adapter, driver, traits), *case) for case in cases)
-        report(driver, "one phase: " * len(modes) + "a distant block stays within its round trips",
-               next(filter(None, faults), []))
+    cases = [([], servers) for servers in places] + [(["pair"], places[-1])] * ("pair" in traits)
+    faults = (excess_trips(relay, lambda: Trial(adapter, driver, traits), *case) for case in cases)
+    report(driver, "a distant block stays within its round trips", next(filter(None, faults), []))
 
 
 def sample_of[T](cases: list[T], stride: int) -> list[T]:
@@ -549,13 +572,13 @@ def sample_of[T](cases: list[T], stride: int) -> list[T]:
 
 
 def main(language, *command):
-    driver, name = next(iter(DRIVERS[language])), "a prepare in MySQL has no test without a non-transactional table"
+    driver, name = next(iter(DRIVERS)), "a prepare in MySQL has no test without a non-transactional table"
     adapter, kills, deadly = Adapter(command), Kills(language, command), []
     if language == "python" and "depot" in DATABASES and os.environ.get("SCENARIO", "") in name:
         report(driver, name, needless_probes(adapter, driver))
     if not chosen and os.environ.get("SCENARIO", "") in "traffic":
         tapped = Adapter(command, **kills.environment)
-        for result in Traffic(relay, lambda driver: Trial(tapped, driver, [])).check(DRIVERS[language]):
+        for result in Traffic(relay, lambda driver: Trial(tapped, driver, [])).check(LANGUAGE.BUDGETS):
             report(*result)
         tapped.close()
     if not chosen and os.environ.get("SCENARIO", "") in "failover":
@@ -563,27 +586,27 @@ def main(language, *command):
             report(driver, *result)
         adapter.opened = None
     if not chosen and os.environ.get("SCENARIO", "") in "retries":
-        traits = f"{DRIVERS[language][driver]} {PACKAGES[language]}"
+        traits = f"{DRIVERS[driver]} {LANGUAGE.PACKAGE}"
         for result in Retries(adapter, HOOKS.get(language, driver), traits, query, prepared).check():
             report(HOOKS.get(language, driver), *result)
         adapter.opened = None
     if not chosen and os.environ.get("SCENARIO", "") in "interrupts":
-        for result in Interrupts(relay, partial(Adapter, command), DRIVERS[language]).check():
+        for result in Interrupts(relay, partial(Adapter, command), DRIVERS).check():
             report(*result)
     if not chosen and os.environ.get("SCENARIO", "") in "reports":
         for result in Reports(partial(Adapter, command), driver).check():
             report(driver, *result)
     tapped = Adapter(command, **kills.environment)
     await_probes(True)
-    for driver, own in DRIVERS[language].items():
-        traits = f"{own} {PACKAGES[language]}".split()
+    for driver, own in DRIVERS.items():
+        traits = f"{own} {LANGUAGE.PACKAGE}".split()
         if chosen or os.environ.get("SCENARIO", "") in "trips":
             count_trips(tapped, driver, traits)
         for name, variants in (each for each in scenarios() if os.environ.get("SCENARIO", "") in each[0]):
             if driver != "clients":  # They send the same messages as pools.
                 deadly += [(driver, name, traits, steps) for steps in variants
                            if "kill" in steps and Trial(adapter, driver, traits).applies(steps)]
-            trials = [(Trial(tapped if {"distant", "held"} & set(steps) else adapter, driver, traits), steps)
+            trials = [(Trial(tapped if {"distant", "held", "unmarked"} & set(steps) else adapter, driver, traits), steps)
                       for steps in variants if "kill" not in steps]
             if results := [(steps, trial.run(steps)) for trial, steps in trials if trial.applies(steps)]:
                 report(driver, name, [f"{faults} in {steps}" for steps, faults in results if faults])
@@ -591,8 +614,8 @@ def main(language, *command):
     stride = 1 if os.environ.get("SCENARIO") else int(os.environ.get("STRIDE", 4))
     sampled = sample_of(deadly, stride)
     if stride == 1 and not os.environ.get("SCENARIO"):
-        sampled = [each for each in deadly if each[0] not in FRAMEWORKS]
-        sampled += sample_of([each for each in deadly if each[0] in FRAMEWORKS], 4)
+        sampled = [each for each in deadly if "framework" not in each[2]]
+        sampled += sample_of([each for each in deadly if "framework" in each[2]], 4)
     for driver, name, trials in [(driver, name, kills.run(driver, *rest)) for driver, name, *rest in sampled]:
         report(driver, name, Kills.check(trials))
     return adapter.close() or tapped.close() or kills.adapter and kills.adapter.close()

@@ -4,10 +4,6 @@ import os
 import time
 import uuid
 
-# The most requests to the servers for a warm block that writes a row in PostgreSQL and one in MariaDB, without and with
-# the one-phase setting. They include the two writes.
-BUDGETS = {"psycopg+pymysql": (6, 6), "psycopg2+MySQLdb": (8, 9), "pools": (6, 6), "stdlib": (6, 6),
-           "pgxpool": (7, 7), "jta": (7, 6)}
 TRANSFER = ["row ledger", "row shop", "return committed"]
 
 
@@ -30,37 +26,36 @@ class Traffic:
 
     def expired_names(self, driver):
         for _ in range(2):
-            self.run(driver, "row ledger", "raise failed")
+            self.run(driver, *TRANSFER)
         self.require(b"POST" in self.http)
 
-    def warm_block(self, driver, modes):
+    def warm_block(self, driver):
         """After a pause, a pool tests its connections and a gateway its participants, so a block may be repeated."""
         end = time.monotonic() + int(os.environ["DEADLINE"])
         is_cheap = False
         while not is_cheap and not self.faults and time.monotonic() < end:
-            self.run(driver, *modes, *TRANSFER)
-            is_cheap = self.http == [b"PUT"] and 2 < len(self.sql) <= BUDGETS[driver][len(modes)]
+            self.run(driver, *TRANSFER)
+            is_cheap = self.http == [b"PUT"] and 2 < len(self.sql) <= self.budgets[driver]
         self.require(is_cheap)
 
-    def hot_key(self, driver, modes):
-        hot = [*modes, "row ledger", "row shop", f"check dc1/{uuid.uuid4().hex}"]
+    def hot_key(self, driver):
+        hot = ["row ledger", "row shop", f"check dc1/{uuid.uuid4().hex}"]
         self.run(driver, *hot, "relay overloaded", "return failed")
         for _ in range(2):  # The first one leaves its names to the second.
             self.run(driver, *hot, "return failed")
         self.require(not self.http and not any(b"PREPARE" in each for each in self.sql))
-        self.run(driver, *modes, "write", "return committed")
+        self.run(driver, "write", "return committed")
 
-    def check(self, drivers):
+    def check(self, budgets):
         """Yields the driver, the name and the faults of each check."""
-        before, self.relay.step = self.relay.step, self.note
-        self.expired_names(first := next(iter(drivers)))
+        before, self.relay.step, self.budgets = self.relay.step, self.note, budgets
+        self.expired_names(first := next(iter(budgets)))
         yield first, "a block does not use an expired name", self.faults
         self.relay.keeps_names = True
-        for driver in (each for each in drivers if each in BUDGETS):
-            for modes in [], ["one-phase"]:
-                for name, check in (("a warm block stays within its budget of requests", self.warm_block),
-                                    ("only a block on a hot key is refused before its prepare", self.hot_key)):
-                    self.faults = []
-                    check(driver, modes)
-                    yield driver, "one phase: " * len(modes) + name, self.faults
+        for driver in budgets:
+            for name, check in (("a warm block stays within its budget of requests", self.warm_block),
+                                ("only a block on a hot key is refused before its prepare", self.hot_key)):
+                self.faults = []
+                check(driver)
+                yield driver, name, self.faults
         self.relay.step, self.relay.keeps_names = before, False

@@ -6,13 +6,16 @@ import java.util.regex.Pattern;
 /** Code generated from clients/rules/rules.ini. DO NOT EDIT. */
 final class Rules {
     /** The gateway gives this suffix to the later attempts of an id, so an application's own id must not have it. */
-    static final Pattern ATTEMPT_SUFFIX = Pattern.compile("(?i)~attempt-[0-9]+$");
+    static final Pattern ATTEMPT_SUFFIX = Pattern.compile(
+            "(?i)~attempt-[0-9]+$");
 
     /** A serialization failure, a deadlock, a lock timeout, or no free slot for a lock or a prepared transaction. */
-    static final Pattern CONFLICT_STATE = Pattern.compile("(?i)^(40001|40P01|55P03|53200)$");
+    static final Pattern CONFLICT_STATE = Pattern.compile(
+            "(?i)^(40001|40P01|55P03|53200)$");
 
     /** The connection is lost, or the server does not accept one at the moment. */
-    static final Pattern LOSS_STATE = Pattern.compile("(?i)^(0800[0136]|08S01|08P01|57P0[1235])$");
+    static final Pattern LOSS_STATE = Pattern.compile(
+            "(?i)^(0800[0136]|08S01|08P01|57P0[1235])$");
 
     /** MariaDB and MySQL have no specific SQLSTATE for some conflicts, deadlocks and lock timeouts. */
     static final Set<Integer> CONFLICT_NUMBERS = Set.of(1020, 1205, 1213, 1613, 1614, 3572);
@@ -44,13 +47,16 @@ final class Rules {
             "SELECT 1 FROM pg_catalog.pg_prepared_xacts WHERE gid = '%s'";
 
     /** After a COMMIT that fails with such an SQLSTATE, or with none, the transaction may have committed. */
-    static final Pattern INCONCLUSIVE_STATE = Pattern.compile("(?i)^($|08|40003|57P|58|XX)");
+    static final Pattern INCONCLUSIVE_STATE = Pattern.compile(
+            "(?i)^($|08|40003|57P|58|XX)");
 
     /** A request that fails with such an SQLSTATE has prepared nothing. Other errors can follow a successful prepare. */
-    static final Pattern REJECTED_PREPARE = Pattern.compile("(?i)^(0A|2[23D]|25P0[12]|34|3B|40001|40P01|P0)");
+    static final Pattern REJECTED_PREPARE = Pattern.compile(
+            "(?i)^(0A|2[23D]|25P0[12]|34|3B|40001|40P01|P0)");
 
     /** It matches the SQLSTATE, a space and the message of a prepare after NOTIFY or LISTEN, in any language. */
-    static final Pattern NOTIFY_REJECTION = Pattern.compile("(?i)^0A000 .*NOTIFY");
+    static final Pattern NOTIFY_REJECTION = Pattern.compile(
+            "(?i)^0A000 .*NOTIFY");
 
     /** It follows the server's message. The participant has the same text. */
     static final String NOTIFY_ADVICE =
@@ -62,9 +68,10 @@ final class Rules {
             "SHOW SESSION STATUS WHERE Variable_name IN ('Handler_write', 'Handler_update', 'Handler_delete')";
 
     /** A branch in MariaDB or MySQL that has sent such a statement counts as one that has written. */
-    static final Pattern WRITING_STATEMENT = Pattern.compile("(?i)^\\s*(INSERT|UPDATE|DELETE|REPLACE)\\b");
+    static final Pattern WRITING_STATEMENT = Pattern.compile(
+            "(?i)^\\s*(INSERT|UPDATE|DELETE|REPLACE)\\b");
 
-    /** The user lock proves that a session is this connection's, also after a restart or a failover of the server. */
+    /** The user lock proves that a session is this block's, also after a restart or a failover of the server. */
     static final String TAKE_MARK =
             "DO GET_LOCK('assent-block-%s', 0)";
 

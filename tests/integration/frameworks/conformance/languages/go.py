@@ -1,0 +1,12 @@
+"""The drivers of the Go package, which takes an id only before the block."""
+
+from . import SHARDS
+
+DRIVERS = {
+    "stdlib": f"cancel joins partial escape {SHARDS}",
+    "pq": "cancel single-statements",
+    "pgxpool": f"bypass cancel joins partial escape {SHARDS}",
+}
+LIBRARIES = dict.fromkeys(["gorm", "sqlx", "ent"], "cancel nested shared locked-out pair")
+PACKAGE = "native quiet elsewhere schema xa-readers confirmation"
+BUDGETS = {"stdlib": 6, "pgxpool": 7}
