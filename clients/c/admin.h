@@ -83,6 +83,8 @@ bool admin_learn_map(assent *db, uint32_t timeout_ms);
 /* Unix time by the coordinators' clocks, or by this host's until they are known. Unlike a
  * timestamp, it goes back when wrong clocks are corrected. */
 uint64_t admin_cluster_ms(const assent *db);
+/* Returns the microseconds of a round trip to the node, or 0 until it has answered a ping. */
+uint32_t admin_round_trip_uv(const assent *db, node_id node);
 /* Returns whether a thread is inside a blocking call of this handle. */
 bool admin_has_callers(assent *db);
 

@@ -19,6 +19,11 @@ uint64_t admin_cluster_ms(const assent *db)
     return clock_cluster_ms(&db->clock);
 }
 
+uint32_t admin_round_trip_uv(const assent *db, node_id node)
+{
+    return engine_roster(db->engine)->node[node].rtt_us;
+}
+
 const struct view *admin_view(const assent *db)
 {
     return handle_view(db);

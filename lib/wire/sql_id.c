@@ -49,12 +49,12 @@ struct sql_id_row sql_id_row(const struct sql_id *id, node_id node, const struct
 void sql_id_row_template(struct writer *out, struct bytes receipts, uint32_t keep_ms, node_id node,
                          const struct txid *branch, const char *name)
 {
-    writer_format(out, "(CONCAT('" SQL_ID_ROWS "', LEFT(SHA2(X'");
+    writer_format(out, "(CONCAT('" SQL_ID_ROWS "', LEFT(SHA2(CONCAT(X'");
     for (size_t i = 0; i < receipts.len; i++)
         writer_format(out, "%02x", receipts.data[i]);
     writer_format(out,
-                  "{id}', 256), 32), '-%03x', RIGHT('%s', 16)), CONCAT('%012" PRIx64
-                  " ', RIGHT('%s', 32)))",
+                  "', SUBSTRING_INDEX(X'{id}', '" SQL_ID_ATTEMPT "', 1)), 256), 32), '-%03x', "
+                  "RIGHT('%s', 16)), CONCAT('%012" PRIx64 " ', RIGHT('%s', 32)))",
                   node, name, txid_ms(branch) + keep_ms, name);
 }
 

@@ -10,6 +10,8 @@
 /* The keys of the journal's rows for ids lie between these two. */
 #define SQL_ID_ROWS     "assent-id-"
 #define SQL_ID_ROWS_END "assent-id."
+/* The later attempts of an id have this text and a number after it. No hash includes them. */
+#define SQL_ID_ATTEMPT "~attempt-"
 /* A participant refuses an id that has committed with this status. */
 #define SQL_ID_USED ASSENT_ROLLED_BACK
 

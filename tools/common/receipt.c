@@ -12,6 +12,15 @@
 #define MESSAGE_BYTES (sizeof((struct receipt *)NULL)->sentence - 1)
 #define PADDING_BYTES 64u /* The length of a message would reveal the length of a value. */
 
+struct receipt receipt_of_commit(uint32_t keep_ms)
+{
+    return (struct receipt){.fingerprint = RECEIPT_NONE,
+                            .keep_ms = keep_ms,
+                            .reason = "OK",
+                            .txid = RECEIPT_NONE,
+                            .sqlstate = RECEIPT_NONE};
+}
+
 bool receipt_committed(const struct receipt *r)
 {
     return strcmp(r->reason, "OK") == 0;

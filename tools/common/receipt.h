@@ -22,7 +22,7 @@
 #include "lib/protocol/protocol.h"
 
 #define RECEIPT_FINGERPRINT_TEXT 33
-/* The SQLSTATE field has this if the cause of an abort can pass, although its reason cannot. */
+/* The SQLSTATE field has this if a block's abort has a cause that can pass, whatever its reason. */
 #define RECEIPT_REPEATABLE "AGAIN"
 #define RECEIPT_NONE       "-" /* for a field that has no value */
 
@@ -37,6 +37,8 @@ struct receipt {
     struct participants databases; /* receipt_parse() sets them for a commit. */
 };
 
+/* Returns the receipt of a commit that has no fingerprint yet. */
+struct receipt receipt_of_commit(uint32_t keep_ms);
 bool receipt_committed(const struct receipt *r);
 /* Adds to the transaction that the key must be absent, and gets this receipt. `data_key` is that of
  * admin_opened(). */

@@ -60,15 +60,20 @@ static void add_template(const struct request *r, json_t *answer, const char *da
     const struct gateway *g = r->gateway;
     const struct cluster *c = admin_view(g->db)->cluster;
     const struct cluster_node *node = cluster_node_named(c, database);
-    if (node == NULL)
+    struct txid id;
+    node_id owner;
+    if (node == NULL || !sql_name_read(c->id, bytes_of_text(name), &owner, &id))
         return;
+    const uint32_t round_trip_ms = admin_round_trip_uv(g->db, owner) / 1000;
     node = cluster_node_named(c, cluster_database_name(node));
     const struct template_source source = {c,
                                            &node->database,
                                            liveness_traits(g->liveness, node->id),
                                            name,
                                            bytes_of_text(g->options.receipts),
-                                           g->options.keep_ids_ms};
+                                           g->options.keep_ids_ms,
+                                           round_trip_ms,
+                                           round_trip_ms >= g->options.overlap_ms};
     json_object_set_new(answer, "template", template_of(&source));
 }
 

@@ -1,16 +1,11 @@
 #include "tools/gateway/blocks/decisions.h"
 
-#include <inttypes.h>
-
 #include "lib/base/mutant.h"
-#include "lib/base/number.h"
 
 /* A block is repeated for the time of a takeover. It waits for a quorum only for as long as a
  * restarted coordinator needs to connect. */
 #define BLOCK_PATIENCE_US  4000000u
 #define QUORUM_PATIENCE_US 300000u
-
-#define ATTEMPT_SUFFIX "~attempt-"
 
 /* If a later attempt finds its branch rolled back, the first failure is the cause to report. */
 void block_note_failure(struct block_progress *p, const struct block_failure *f, uint64_t now_us)
@@ -51,20 +46,4 @@ bool block_reason_passes(const char *reason)
     ASSENT_STATUS_MAP(X)
 #undef X
     return false;
-}
-
-void block_next_id(struct bytes id, struct writer *out)
-{
-    const size_t mark = strlen(ATTEMPT_SUFFIX);
-    size_t digits = id.len;
-    int64_t number;
-    while (digits > 0 && id.data[digits - 1] >= '0' && id.data[digits - 1] <= '9')
-        digits--;
-    if (digits >= mark && memcmp(id.data + digits - mark, ATTEMPT_SUFFIX, mark) == 0 &&
-        number_parse(bytes_of(id.data + digits, id.len - digits), &number))
-        id.len = digits - mark;
-    else
-        number = 1;
-    writer_raw(out, id.data, id.len);
-    writer_format(out, ATTEMPT_SUFFIX "%" PRIu64, (uint64_t)number + 1);
 }

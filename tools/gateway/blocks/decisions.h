@@ -4,9 +4,7 @@
  *   B1  A temporary failure leaves a block's branches prepared, and their rows locked. The gateway
  *       repeats the block for a few seconds at most, and then aborts it with the first reason.
  *   B2  In an outage, nothing can be stored, so the only copy of a block is turned away.
- *   B3  The application may run an aborted block again only if the cause can pass.
- *   B4  Only a stored abort ends the use of an id, so all calls with that id meet at the same
- *       attempt, and at most one attempt commits. */
+ *   B3  The application may run an aborted block again only if the cause can pass. */
 #ifndef TOOLS_GATEWAY_BLOCKS_DECISIONS_H
 #define TOOLS_GATEWAY_BLOCKS_DECISIONS_H
 
@@ -39,7 +37,5 @@ bool block_is_turned_away(const struct block_progress *p, const struct block_fai
                           enum block_outage outage, bool is_only_copy, uint64_t now_us);
 /* Rule B3. It takes the name of a status. */
 bool block_reason_passes(const char *reason);
-/* Rule B4. Appends the id that follows this one: ID~attempt-2 after ID, and so on. */
-void block_next_id(struct bytes id, struct writer *out);
 
 #endif

@@ -125,6 +125,7 @@ static void add_prepares(json_t *template, const struct template_source *s, node
         json_array_extend(locked, json_object_get(template, "prepare"));
         json_array_append_new(locked, json_string(UNLOCK));
         json_object_set_new(template, "overlapped", locked);
+        json_object_set_new(template, "keeps_locks", json_true());
     }
     writer_free(&insert);
 }
@@ -145,6 +146,8 @@ json_t *template_of(const struct template_source *s)
                                digits + RANDOM_OFFSET + RANDOM_DIGITS),
                   "prefix", s->name, (size_t)(after_cluster - s->name), "time_ms", now_ms,
                   "earliest_ms", now_ms - BEHIND_MS, "latest_ms", now_ms + AHEAD_MS);
+    json_object_set_new(template, "round_trip_ms", json_integer(s->round_trip_ms));
+    json_object_set_new(template, "distant", json_boolean(s->is_distant));
     add_prepares(template, s, node, &id);
     return template;
 }

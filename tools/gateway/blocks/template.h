@@ -21,6 +21,8 @@ struct template_source {
     const char *name;      /* A fresh name of a branch in this database. */
     struct bytes receipts; /* These two are the gateway's --receipts and --keep-ids. */
     uint32_t keep_ids_ms;
+    uint32_t round_trip_ms; /* From the gateway to the participant, or 0 if it is not known. */
+    bool is_distant;
 };
 
 /* Returns a new reference, or NULL if the name is not one of this cluster. */

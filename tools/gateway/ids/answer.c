@@ -25,7 +25,11 @@ static void on_closed(uv_handle_t *pause)
 
 bool once_check_id(struct bytes id, struct refusal *no)
 {
-    return (id.len > 0 && id.len <= ID_BYTES_MAX && text_printable(id, false)) ||
+    if (!attempts_is_valid(id))
+        return refuse_invalid(no, "the text " SQL_ID_ATTEMPT " is reserved for the later attempts "
+                                  "of an id; choose an id without it");
+    const struct bytes first = attempts_first(id);
+    return (first.len > 0 && first.len <= ID_BYTES_MAX && text_printable(id, false)) ||
            refuse_invalid(no, "an id must have 1 to %d bytes of printable UTF-8", ID_BYTES_MAX);
 }
 
@@ -37,7 +41,8 @@ struct bytes once_id(const struct once *o)
 
 static void answer(struct once *o, unsigned code, json_t *json)
 {
-    json_object_set_new(json, "id", json_stringn((const char *)once_id(o).data, once_id(o).len));
+    const struct bytes id = o->attempts.purpose == ATTEMPTS_CHOOSE ? once_id(o) : o->request->rest;
+    json_object_set_new(json, "id", json_stringn((const char *)id.data, id.len));
     slots_release(o->slots);
     fair_queue_leave(&o->request->gateway->intake.queue, &o->pass, clock_now_us());
     if (code == 200 && o->preferences.next_names)
@@ -113,6 +118,9 @@ void answer_describe_abort(struct once *o)
         else if (o->attempt.no_branch && reason == ASSENT_SQL_FAILED)
             memcpy(r->sqlstate, RECEIPT_REPEATABLE, sizeof r->sqlstate);
     }
+    /* A block without a branch shows itself by asking for its next names. */
+    if (assent_retryable(reason) && (o->plan.has_branch || o->preferences.next_names))
+        memcpy(r->sqlstate, RECEIPT_REPEATABLE, sizeof r->sqlstate);
     snprintf(r->reason, sizeof r->reason, "%s", assent_status_name(reason));
 }
 
@@ -150,6 +158,19 @@ static const char *state_of_databases(const struct once *o)
     return m->request.has_parts ? "committed" : NULL;
 }
 
+/* With this member, a caller can tell another application's commit of its id from its own. */
+static void add_committed_in(const struct once *o, json_t *json)
+{
+    const struct participants *parts = &o->machine.facts.parts;
+    json_t *names = json_array();
+    for (int i = 0; i < parts->n; i++)
+        json_array_append_new(names,
+                              json_string(view_database_name(admin_view(o->db), parts->id[i])));
+    if (parts->n > 0 && json_array_size(names) == (size_t)parts->n)
+        json_object_set(json, "committed_in", names);
+    json_decref(names);
+}
+
 /* The client packages treat status 500 as an unknown outcome, so they neither report success nor
  * repeat the transaction under another id. */
 static void answer_commit(json_t *results, const struct refusal *no, void *arg)
@@ -167,6 +188,8 @@ static void answer_commit(json_t *results, const struct refusal *no, void *arg)
         mixed ? mixed_message(o) : NULL, "txid", render_txid(&version.txid), "timestamp",
         render_timestamp(version.ts), "session", render_session(o->db, version.ts), "databases",
         state_of_databases(o), "results", results);
+    if (!mixed && o->machine.request.verb != ID_PUT)
+        add_committed_in(o, json);
     if (o->machine.verdict.kind == VERDICT_KEYS_MAY_BE_LOST)
         json_object_set_new(json, "warning",
                             json_sprintf("%s. If the transaction wrote any keys, check them; GET "
@@ -194,6 +217,13 @@ static void answer_abort(struct once *o)
                          ? NULL
                          : json_integer(overload_retry_after_s(overload)),
                      "closed", overload_closure(overload, o->attempt.hot_op)));
+}
+
+void answer_earlier_abort(struct once *o)
+{
+    o->receipt = o->attempts.abort;
+    request_set_header(o->request, "Assent-Replayed", "true");
+    answer_abort(o);
 }
 
 static void answer_verdict(struct once *o)
@@ -275,6 +305,7 @@ static void answer_reused(struct once *o)
                                     : kind == VERDICT_COMMITTED || kind == VERDICT_KEYS_MAY_BE_LOST
                                         ? "committed"
                                         : "unknown"));
+    add_committed_in(o, json);
     answer(o, no.code, json);
 }
 
@@ -309,8 +340,12 @@ void answer_machine(struct once *o)
         answer(o, 404,
                json_pack("{s:s, s:s, s:b, s:s+}", "status", "unknown", "reason", "NOT_FOUND",
                          "repeatable", false, "message",
-                         "this id has no outcome, because the request was never sent, is still in "
-                         "progress, or has expired; send it again, or cancel it with DELETE",
+                         o->attempts.has_abort
+                             ? "an attempt of this id has aborted, and another may follow; repeat "
+                               "the block, or cancel the id with DELETE"
+                             : "this id has no outcome, because the request was never sent, is "
+                               "still in progress, or has expired; send it again, or cancel it "
+                               "with DELETE",
                          txid_warning(o)));
         break;
     case ID_REUSED:

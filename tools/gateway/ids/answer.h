@@ -5,6 +5,7 @@
 #include "tools/gateway/api/plan.h"
 #include "tools/gateway/api/preferences.h"
 #include "tools/gateway/blocks/slots.h"
+#include "tools/gateway/ids/attempts.h"
 #include "tools/gateway/ids/machine.h"
 #include "tools/gateway/tracing/commit_trace.h"
 
@@ -25,7 +26,7 @@ struct once {
     struct request *request;
     assent *db;
     struct writer key;
-    bool follows_attempts; /* This lookup continues with the next id after an abort. */
+    struct attempts attempts;
     struct sql_id id;
     struct plan plan;       /* It has no steps if the request has no body. */
     struct receipt receipt; /* What attempts write, or what was found. */
@@ -48,7 +49,8 @@ bool once_check_id(struct bytes id, struct refusal *no);
 /* Returns the id that the request is about at present. It lives until the key changes. */
 struct bytes once_id(const struct once *o);
 
-/* Each of these four ends the request and frees *o. */
+/* Each of these five ends the request and frees *o. */
+void answer_earlier_abort(struct once *o); /* It reports o->attempts.abort. */
 void answer_machine(struct once *o);
 void answer_refusal(struct once *o, const struct refusal *no);
 void answer_error(struct once *o, assent_status status, const char *why);

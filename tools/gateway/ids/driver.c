@@ -246,11 +246,24 @@ static void on_forced(struct doubts forced, void *arg)
     one_less(o);
 }
 
+/* Sets the hash by which databases and services know the id. It leaves out the key's last bytes. */
+static void hash_key(struct once *o, size_t suffix)
+{
+    const struct hash hash = hash_sha256(bytes_of(o->key.data, o->key.len - suffix));
+    bytes_hex(bytes_of(hash.b, SQL_ID_HASH_DIGITS / 2), o->id.hash);
+}
+
 static void ask_for_evidence(struct once *o)
 {
     const struct id_request *request = &o->machine.request;
+    const size_t suffix = once_id(o).len - attempts_first(once_id(o)).len;
     o->questions = 1;
     ask_by_name(o, (struct txid){0});
+    if (suffix > 0 && request->verb != ID_PUT) { /* In rows of 0.6.0, the hash has the suffix. */
+        hash_key(o, 0);
+        ask_by_name(o, (struct txid){0});
+        hash_key(o, suffix);
+    }
     if (request->is_stale && o->questions > 1) {
         o->questions++;
         admin_doubts_uv(
@@ -332,19 +345,16 @@ static void fetch_losses(struct once *o)
 }
 
 /* The suffix hides the time of a generated id, as it will from the commit of that attempt. */
-static void look_up_next(struct once *o)
+static void pass_attempt(struct once *o)
 {
     struct writer key = {0};
-    struct refusal no;
     writer_format(&key, "%s", o->request->gateway->options.receipts);
-    block_next_id(once_id(o), &key);
+    attempts_next(once_id(o), &key);
     writer_free(&o->key);
     o->key = key;
-    if (!once_check_id(once_id(o), &no)) {
-        answer_refusal(o, &no);
-        return;
-    }
     o->machine = (struct id_machine){.request = o->machine.request, .retry = o->machine.retry};
+    o->machine.request.verb = attempts_pass(&o->attempts, &o->receipt);
+    o->receipt = receipt_of_commit(o->id.keep_ms);
     o->machine.request.made_ms = UINT64_MAX;
     o->machine.request.is_stale = o->id.is_brief = false;
     once_drive(o);
@@ -356,8 +366,11 @@ static void finish(struct once *o)
     const bool is_aborted = m->answer == ID_JUDGED && m->verdict.kind == VERDICT_ABORTED;
     if (m->request.settles && (is_aborted || m->answer == ID_REUSED))
         roll_back_branches(o);
-    if (is_aborted && o->follows_attempts)
-        look_up_next(o);
+    if (is_aborted && m->replayed && o->attempts.purpose != ATTEMPTS_ONLY_ONE)
+        pass_attempt(o);
+    else if (is_aborted ? o->attempts.has_abort
+                        : m->answer == ID_NO_OUTCOME && attempts_end_in_abort(&o->attempts))
+        answer_earlier_abort(o);
     else
         answer_machine(o);
 }
@@ -422,8 +435,7 @@ static void step(struct once *o, const struct id_result *result)
 
 void once_drive(struct once *o)
 {
-    const struct hash hash = hash_sha256(writer_view(&o->key));
-    bytes_hex(bytes_of(hash.b, SQL_ID_HASH_DIGITS / 2), o->id.hash);
+    hash_key(o, once_id(o).len - attempts_first(once_id(o)).len);
     o->machine.request.receipt_key = writer_view(&o->key);
     step(o, &(struct id_result){.of = ID_NEW});
 }

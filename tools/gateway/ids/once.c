@@ -29,11 +29,7 @@ static struct once *once_new(struct request *r)
     o->db = g->db;
     writer_raw(&o->key, g->options.receipts, strlen(g->options.receipts));
     writer_raw(&o->key, r->rest.data, r->rest.len);
-    o->receipt = (struct receipt){.fingerprint = RECEIPT_NONE,
-                                  .keep_ms = g->options.keep_ids_ms,
-                                  .reason = "OK",
-                                  .txid = RECEIPT_NONE,
-                                  .sqlstate = RECEIPT_NONE};
+    o->receipt = receipt_of_commit(g->options.keep_ids_ms);
     admin_retry_begin(g->db, RETRY_SPARE_END, timeout_ms, &o->machine.retry);
     uv_timer_init(g->loop, &o->pause);
     o->pause.data = o;
@@ -206,10 +202,13 @@ void once_outcome(struct request *r)
     struct once *o = once_new(r);
     if (o == NULL)
         return;
-    if (target_flag(&r->target, "attempts", &o->follows_attempts, &no))
-        start(o, ID_GET);
-    else
+    bool chooses = false;
+    if (!target_flag(&r->target, "attempts", &chooses, &no)) {
         answer_refusal(o, &no);
+        return;
+    }
+    o->attempts.purpose = chooses ? ATTEMPTS_CHOOSE : ATTEMPTS_LOOK_UP;
+    start(o, ID_GET);
 }
 
 /* The parameter makes sure that a body which a proxy has dropped is missed. */
@@ -227,6 +226,7 @@ void once_cancel(struct request *r)
     if (o == NULL)
         return;
     o->machine.request.settles = settles;
+    o->attempts.purpose = settles ? ATTEMPTS_ONLY_ONE : ATTEMPTS_CANCEL;
     start(o, settles ? ID_PUT : ID_DELETE);
 }
 
