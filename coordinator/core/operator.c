@@ -51,7 +51,7 @@ static bool account(void *arg, const struct txid *txid, struct doubt_account *ou
 
 void operator_ask(struct coordinator *c, const struct event *e)
 {
-    const struct witness witness = {
+    const struct inquest_witness witness = {
         .arg = c,
         .head = {hears_majority(c), c->maps.map->number, c->maps.ceiling, false},
         .map = c->maps.map,

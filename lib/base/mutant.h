@@ -348,6 +348,7 @@
     X(SQL_CLIENT_HURRIES, "a client is told that the database has committed before it has")        \
     X(SQL_JUDGED_IS_ADOPTED, "a branch is voted for while its rollback is under way")              \
     X(SQL_FORGOTTEN_IS_ABORT, "what a restore brings back from long ago is rolled back")           \
+    X(SQL_BRANCH_NEEDS_NO_PROOF, "a participant votes for a branch without a row in the journal")  \
     X(SQL_BRANCH_NOT_AWAITED, "a branch whose prepare is still running is refused at once")        \
     X(SQL_SLOW_PREPARE_REFUSED, "a branch is refused although its prepare is seen to be running")  \
     X(SQL_LAST_BRANCH_VOTES, "only the last of several branches has to be prepared")               \
@@ -544,7 +545,7 @@
     X(STANDBY_INSPECTS_AGAIN, "a standby begins an inspection although its owner is unfit") \
     X(ORDER_NOT_ASKED_EARLY, "the order of commits costs a round trip of its own") \
     X(ORDER_DROPS_EARLY_QUESTION, "a question about the order is lost while its PREPARE waits") \
-    X(ORDER_WAITS_FOREVER, "a database keeps its locks for as long as another one is down") \
+    X(ORDER_TIMES_OUT, "a database frees its locks while the later one is still down") \
     X(ORDER_AWAITS_ALL_ORPHANS, "a successor confirms no commit while another one waits") \
     X(DRAIN_ENDS_EARLY, "a drain ends before the applications have used their names") \
     X(DRAIN_NEEDS_NO_QUIET, "a drain ends between two blocks") \
@@ -616,7 +617,7 @@
     X(ORDER_NOT_IN_MANIFEST, "a successor commits without regard to the order") \
     X(ORDER_SUCCESSOR_ANSWERS_EARLY, "a successor confirms a commit that is still prepared") \
     X(ORDER_EARLY_QUESTION_ANSWERED, "a transaction that has not arrived counts as finished") \
-    X(ORDER_ASKS_ONCE, "a commit waits for the limit if its question or the answer is lost") \
+    X(ORDER_ASKS_ONCE, "a commit waits forever if its question or the answer is lost") \
     X(ORDER_ASKS_FORMER_OWNER, "the question goes to the participant that has voted")
 
 /* These concern deadlocks between databases. */

@@ -78,7 +78,7 @@ static void answer_if_whole(struct inquests *all, struct inquest *q, struct effe
 }
 
 static void begin(struct inquests *all, const struct event *e, struct bytes named,
-                  const struct witness *witness, struct effects *effects)
+                  const struct inquest_witness *witness, struct effects *effects)
 {
     size_t n = named.len / TXID_BYTES;
     struct inquest *q = xcalloc(1, sizeof *q + n * sizeof q->named[0]);
@@ -100,7 +100,7 @@ static void begin(struct inquests *all, const struct event *e, struct bytes name
 }
 
 static void answer_at_once(const struct event *e, const struct doubt_ask *ask,
-                           const struct witness *witness, struct effects *effects)
+                           const struct inquest_witness *witness, struct effects *effects)
 {
     struct writer start = {0}, rest = {0};
     struct doubt_head head = witness->head;
@@ -121,7 +121,7 @@ static void answer_at_once(const struct event *e, const struct doubt_ask *ask,
     effect_send(effects, e->from, m);
 }
 
-void inquest_ask(struct inquests *all, const struct event *e, const struct witness *witness,
+void inquest_ask(struct inquests *all, const struct event *e, const struct inquest_witness *witness,
                  struct effects *effects)
 {
     struct doubt_ask ask;

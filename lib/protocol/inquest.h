@@ -25,7 +25,7 @@ void inquest_say(struct effects *effects, const struct event *e, assent_status s
 void inquest_say_when_durable(struct effects *effects, const struct event *e);
 
 /* What a core knows. */
-struct witness {
+struct inquest_witness {
     void *arg;
     struct doubt_head head;
     const struct map *map;
@@ -36,7 +36,7 @@ struct witness {
 };
 
 /* Takes DOUBT_ASK. */
-void inquest_ask(struct inquests *all, const struct event *e, const struct witness *witness,
+void inquest_ask(struct inquests *all, const struct event *e, const struct inquest_witness *witness,
                  struct effects *effects);
 /* The disk has this outcome, or OUTCOME_NONE. `old`: one may have been forgotten. */
 void inquest_loaded(struct inquests *all, const struct txid *txid, struct outcome outcome, bool old,

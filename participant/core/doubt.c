@@ -174,7 +174,7 @@ static bool account(void *arg, const struct txid *txid, struct doubt_account *ou
 void doubt_message(struct participant *p, const struct event *e)
 {
     struct telling t = {.p = p, .shows_locks = shows_locks(p, e)};
-    struct witness witness = {
+    struct inquest_witness witness = {
         .arg = &t,
         .head = {doubt_hears_majority(p), p->map->number, hlc_now(&p->clock, p->stamp_ms), false},
         .map = p->map,

@@ -27,8 +27,9 @@ as_server=() # PostgreSQL refuses to run as root
 [ "$(id -u)" != 0 ] || as_server=(setpriv --reuid nobody --regid nogroup --clear-groups)
 
 # ledger SQL, shop SQL: as `app`; rows with tabs between their columns. ledger_root, shop_root: as administrator.
-ledger() { "$PG_BIN/psql" -XqAt -F $'\t' -v ON_ERROR_STOP=1 "$LEDGER" <<<"$1"; }
-ledger_root() { "$PG_BIN/psql" -XqAt -v ON_ERROR_STOP=1 -h "$WORK/ledger" -U root "${2:-bank}" <<<"$1"; }
+ledger() { "$PG_BIN/psql" -XqAt -F $'\t' -v ON_ERROR_STOP=1 "$LEDGER" <<<"$(journal_path "$1")$1"; }
+ledger_root() { "$PG_BIN/psql" -XqAt -v ON_ERROR_STOP=1 -h "$WORK/ledger" -U root "${2:-bank}" <<<"$(journal_path "$1")$1"; }
+journal_path() { [[ $1 != *assent_journal* ]] || echo 'SET search_path = public, assent_internal;'; }
 # The MariaDB client uses a local socket here, and setting up TLS would take most of its time.
 shop() { mariadb --defaults-file="$WORK/shop.cnf" --skip-ssl --default-character-set=utf8mb4 -S "$WORK/shop/socket" -u "$TABLE_OWNER" -BN bank <<<"$1"; }
 shop_root() { mariadb --no-defaults --skip-ssl -S "$WORK/shop/socket" -u root -BN <<<"$1"; }

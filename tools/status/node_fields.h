@@ -30,7 +30,6 @@
     X(database_oldest_ms)                                                                          \
     X(database_only_innodb)                                                                        \
     X(database_oracle_mode)                                                                        \
-    X(database_order_timeouts)                                                                     \
     X(database_own_prepared)                                                                       \
     X(database_owner)                                                                              \
     X(database_parts)                                                                              \

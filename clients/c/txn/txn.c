@@ -545,6 +545,10 @@ static assent_status place_guards(assent_txn *t)
     if (guards == 0)
         return ASSENT_OK;
     for (int i = 0; i < t->parts; i++) {
+        if (t->op[t->part[i].op[0]].op.kind == OP_BRANCH)
+            return error_set(ASSENT_INVALID,
+                             "a guard cannot protect a branch, whose work precedes the commit: "
+                             "lock a row on the branch's connection instead");
         if (t->op[t->part[i].op[0]].op.kind != OP_SQL)
             continue;
         if (t->part[i].n + guards > OPS_MAX)
@@ -640,24 +644,26 @@ static node_id replica_for_value(const assent_txn *t, const struct placement *p)
     return best;
 }
 
-/* The bytes of a branch that depend on the view and on the attempt. */
-struct branch_bytes {
+/* The bytes of a branch or a statement that depend on the view and on the attempt. */
+struct database_bytes {
     struct sql_key key;
     uint8_t value[SQL_BRANCH_VALUE_BYTES_MAX];
 };
 
 /* The part commits after the one with the index `after`, unless that is negative. */
-static void encode_branch(const assent_txn *t, const struct txn_op *kept, int after, struct op *op,
-                          struct branch_bytes *bytes)
+static void encode_for_database(const assent_txn *t, const struct txn_op *kept, int after,
+                                struct op *op, struct database_bytes *bytes)
 {
     struct txid id;
-    memcpy(id.b, op->value.data, TXID_BYTES);
     memcpy(bytes->key.text, op->key.data, op->key.len);
-    bytes->key = sql_key_mark(bytes->key, t->repeats ? SQL_MARK_REPEATS : "");
+    if (op->kind == OP_BRANCH) {
+        memcpy(id.b, op->value.data, TXID_BYTES);
+        op->value = sql_branch_value(&id, txn_is_adopted(t, kept) ? kept->named : 0, bytes->value);
+        bytes->key = sql_key_mark(bytes->key, t->repeats ? SQL_MARK_REPEATS : "");
+    }
     if (after >= 0)
         bytes->key = sql_key_mark_after(bytes->key, after);
     op->key = bytes_of_text(bytes->key.text);
-    op->value = sql_branch_value(&id, txn_is_adopted(t, kept) ? kept->named : 0, bytes->value);
 }
 
 bool txn_is_adopted(const assent_txn *t, const struct txn_op *op)
@@ -669,29 +675,43 @@ bool txn_is_adopted(const assent_txn *t, const struct txn_op *op)
     return op->named != op->database || map_fences_name(t->view->map, op->named, &id);
 }
 
-/* Returns the index of the part whose first branch follows this part's first one, or -1. */
+/* Returns when the transaction has entered the part's database, or UINT64_MAX if the part has none.
+ * Statements run during the commit, and so after the work of all branches. */
+static uint64_t entered_at(const assent_txn *t, const struct txn_part *part)
+{
+    const enum op_kind kind = t->op[part->op[0]].op.kind;
+    return kind == OP_BRANCH ? part->op[0] : kind == OP_SQL ? t->n + part->op[0] : UINT64_MAX;
+}
+
+/* Returns the index of the part whose database was entered after this part's, or -1. Without a
+ * branch, no lock of the application depends on the order. */
 static int part_entered_next(const assent_txn *t, const struct txn_part *part)
 {
+    uint64_t earliest = UINT64_MAX;
+    bool has_branch = false;
     int next = -1;
     for (int i = 0; i < t->parts; i++) {
-        const uint32_t first = t->part[i].op[0];
-        if (t->op[first].op.kind == OP_BRANCH && first > part->op[0] &&
-            (next < 0 || first < t->part[next].op[0]))
+        const uint64_t entry = entered_at(t, &t->part[i]);
+        has_branch |= entry < t->n;
+        if (entry > entered_at(t, part) && entry < earliest) {
+            earliest = entry;
             next = i;
+        }
     }
-    return next;
+    return has_branch ? next : -1;
 }
 
 static struct blob *part_encode(const assent_txn *t, struct txn_part *part)
 {
     struct op *op = xcalloc(part->n, sizeof *op);
-    struct branch_bytes *branch =
-        t->op[part->op[0]].op.kind == OP_BRANCH ? xcalloc(part->n, sizeof *branch) : NULL;
+    const int after = is_database(t, part) ? part_entered_next(t, part) : -1;
+    const uint32_t marked = t->op[part->op[0]].op.kind == OP_BRANCH ? part->n : after >= 0;
+    struct database_bytes *bytes = marked > 0 ? xcalloc(marked, sizeof *bytes) : NULL;
     for (uint32_t k = 0; k < part->n; k++) {
         const struct txn_op *kept = &t->op[part->op[k]];
         op[k] = kept->op;
-        if (branch != NULL && op[k].kind == OP_BRANCH)
-            encode_branch(t, kept, k == 0 ? part_entered_next(t, part) : -1, &op[k], &branch[k]);
+        if (k < marked)
+            encode_for_database(t, kept, k == 0 ? after : -1, &op[k], &bytes[k]);
         op[k].merge.node = kept->placement != NULL && kept->placement->merge ? part->node : 0;
         if (op[k].returns_value)
             op[k].returns_value = replica_for_value(t, kept->placement) == part->node;
@@ -699,7 +719,7 @@ static struct blob *part_encode(const assent_txn *t, struct txn_part *part)
                        op[k].kind == OP_SQL || op[k].kind == OP_CALL || op[k].returns_value;
     }
     struct blob *blob = ops_encode(op, part->n);
-    free(branch);
+    free(bytes);
     free(op);
     return blob;
 }

@@ -51,6 +51,20 @@ bool sql_text_has_string(enum sql_dialect dialect, struct bytes text)
     return false;
 }
 
+bool sql_text_has_variable(struct bytes text)
+{
+    struct sql_lexer x = sql_lexer_of(SQL_MARIADB, text);
+    uint32_t signs = 0; /* Two of them begin a setting. */
+    if (memchr(text.data, '@', text.len) == NULL)
+        return false;
+    for (struct sql_token token; (token = sql_lexer_next(&x)).kind != TOKEN_END;) {
+        if (signs == 1 && !is_mark(token, "@"))
+            return true;
+        signs = is_mark(token, "@") ? signs + 1 : 0;
+    }
+    return false;
+}
+
 bool sql_text_may_call(enum sql_dialect dialect, struct bytes text)
 {
     static const char *const keywords[] = {"values", "in",    "and",    "or",       "not", "as",

@@ -14,6 +14,8 @@ bool sql_text_begins(enum sql_dialect dialect, struct bytes text, const char *wo
 bool sql_text_names(enum sql_dialect dialect, struct bytes text, struct bytes name);
 /* Whether it has a string, in any kind of quotes. */
 bool sql_text_has_string(enum sql_dialect dialect, struct bytes text);
+/* Returns whether a statement of MariaDB or MySQL names a user variable, such as @total. */
+bool sql_text_has_variable(struct bytes text);
 /* Returns false if the statement certainly does not name a function or procedure to call. */
 bool sql_text_may_call(enum sql_dialect dialect, struct bytes text);
 /* Returns whether PostgreSQL may read a value as the transaction's start, as it does '[now,)'. */

@@ -1,5 +1,6 @@
 #include "participant/database/adapter/adapter.h"
 
+#include "lib/protocol/inquest.h"
 #include "lib/wire/ops_codec.h"
 #include "participant/database/adapter/evidence/brief_rows.h"
 #include "participant/database/adapter/evidence/id_horizon.h"
@@ -171,18 +172,37 @@ static bool on_read(struct adapter *a, const struct event *e)
     return own;
 }
 
+/* Returns whether the transaction's commit was waiting for another database. */
+static bool end_order_wait(struct adapter *a, const struct txid *txid)
+{
+    struct transaction *t = transactions_find(a, txid);
+    return t != NULL ? second_phase_may_commit(a, t) : orphans_may_commit(a, txid);
+}
+
 static void on_applied(struct adapter *a, const struct event *e)
 {
     struct applied body;
     if (!applied_decode(blob_bytes(e->msg->members.body), &body))
         return;
-    struct transaction *t = transactions_find(a, &body.txid);
     if (body.step != APPLIED_DONE)
         inquiry_order(a, &body, e->from.node);
-    else if (t != NULL)
-        second_phase_may_commit(a, t);
     else
-        orphans_may_commit(a, &body.txid);
+        end_order_wait(a, &body.txid);
+}
+
+/* The core takes the order unless the transaction has committed, and only waits (D11). */
+static bool on_force(struct adapter *a, const struct event *e)
+{
+    struct txid txid;
+    struct outcome outcome;
+    if (!force_decode(blob_bytes(e->msg->doubt_ask.body), &txid, &outcome) ||
+        outcome.kind != OUTCOME_COMMITTED)
+        return false;
+    const struct transaction *t = transactions_find(a, &txid);
+    if ((t != NULL && t->outcome.kind != OUTCOME_COMMITTED) || !end_order_wait(a, &txid))
+        return false;
+    inquest_say(a->effects, e, ASSENT_OK, NULL);
+    return true;
 }
 
 static bool on_message(struct adapter *a, const struct event *e)
@@ -206,6 +226,8 @@ static bool on_message(struct adapter *a, const struct event *e)
     case MSG_APPLIED:
         on_applied(a, e);
         return true;
+    case MSG_FORCE:
+        return on_force(a, e);
     case MSG_CANDIDATE:
         standby_health_hear(a, e->msg);
         successor_release(a);

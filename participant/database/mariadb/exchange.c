@@ -92,6 +92,7 @@ static void append_run(struct mariadb *m, struct job *run)
     if (may_read_insert_id(run))
         writer_format(begin_step(m, STEP_OWN), "DO LAST_INSERT_ID(0)");
     for (uint32_t i = sql->isolation != NULL; i < sql->statements; i++) {
+        m->altered |= sql_text_has_variable(sql->statement[i].text);
         begin_step(m, STEP_STATEMENT);
         maria_append_statement(m, run, i);
     }
@@ -149,6 +150,16 @@ static void note_session(struct mariadb *m, struct job *run)
             0 &&
         memchr(state, 'w', len) != NULL)
         fail_for_good(run);
+}
+
+/* The last answer says whether the session has got a temporary table or a variable. A procedure, a
+ * function or a trigger can create those without a trace in the statement's text. */
+static void note_state(struct mariadb *m)
+{
+    const char *text;
+    size_t len;
+    m->altered |=
+        mysql_session_track_get_first(m->conn, SESSION_TRACK_STATE_CHANGE, &text, &len) == 0;
 }
 
 static void step_ends(struct mariadb *m)
@@ -298,6 +309,9 @@ static void take_answer(struct mariadb *m, bool good)
     }
     if (step != STEP_ISOLATION)
         note_session(m, run);
+    if (step == STEP_STATEMENT ||
+        (step == STEP_OWN && job_run(run)->done == job_run(run)->statements))
+        note_state(m);
     if (step == STEP_STATEMENT && mysql_field_count(m->conn) > 0) {
         begin_rows(m, run);
         return;
@@ -402,8 +416,10 @@ void maria_settle(struct connection *c, struct job *job)
         maria_find_fate(m, job);
         return;
     }
-    if (maria_command(m, "XA END '%s'", job->name.text))
+    if (maria_command(m, "XA END '%s'", job->name.text)) {
         note_settings(m);
+        note_state(m);
+    }
     if (!maria_command(m, "XA ROLLBACK '%s'", job->name.text))
         c->broken = true;
     else if (mysql_warning_count(m->conn) > 0) /* "some tables could not be rolled back" */

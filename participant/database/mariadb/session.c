@@ -60,6 +60,10 @@ bool maria_fail(struct mariadb *m, struct job *job, bool in_statement)
                              ? "; a SIGNAL must not use the numbers 2000 to 2999 or 5000 to 5999"
                              : "";
     snprintf(sentence, sizeof sentence, "%s (error %u)%s", mysql_error(m->conn), error, advice);
+    if (error == ER_DATA_OUT_OF_RANGE && strstr(mysql_error(m->conn), AMBIGUOUS_TIME) != NULL)
+        snprintf(sentence, sizeof sentence,
+                 "a time parameter lies in the hour that the session's time zone repeats, so the "
+                 "server would store another instant: set the participant's time_zone to +00:00");
     m->c.broken |= status == ASSENT_UNREACHABLE || is_from_library(error);
     if (status != ASSENT_UNREACHABLE)
         return job_server_error(job, status, mysql_sqlstate(m->conn), sentence, in_statement);

@@ -27,7 +27,8 @@
 
 #include "participant/database/statement_cache.h"
 
-#define QUERY_BYTES 1024
+#define QUERY_BYTES    1024
+#define AMBIGUOUS_TIME "assent: ambiguous time"
 /* This overrides the server's sql_select_limit. */
 #define ALL_ROWS " LIMIT 1000000"
 

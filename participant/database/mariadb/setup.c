@@ -265,7 +265,7 @@ void maria_begin_session(struct connection *c, uint32_t index, struct job *job)
         !maria_command(m, "DO GET_LOCK('%s%u', 0)", c->setup->participant.text, index) ||
         !maria_command(m,
                        "SET autocommit = 1, innodb_lock_wait_timeout = %d, lock_wait_timeout = %d, "
-                       "session_track_transaction_info = STATE, "
+                       "session_track_transaction_info = STATE, session_track_state_change = ON, "
                        "session_track_system_variables = '*'",
                        SERVER_LOCK_WAIT_S, SERVER_LOCK_WAIT_S)) {
         maria_fail(m, job, false);

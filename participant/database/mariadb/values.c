@@ -21,7 +21,10 @@ static void append_number(struct writer *w, struct bytes digits)
 }
 
 /* CONVERT_TZ returns its argument unchanged outside of the years of Unix time. A time in another
- * year gets the offset of the same day in the nearest leap year among them. */
+ * year gets the offset of the same day in the nearest leap year among them.
+ *
+ * In the hour that daylight saving time repeats, the server takes a local time for only one of its
+ * two instants. For the other one, the sum overflows, and the error quotes the text. */
 static void append_timestamp(struct writer *w, struct bytes value)
 {
     char utc[32], like[32];
@@ -30,8 +33,15 @@ static void append_timestamp(struct writer *w, struct bytes value)
     snprintf(like, sizeof like, "%.4s%s", early ? "1972" : late ? "2036" : utc, utc + 4);
     writer_format(w,
                   "(CAST('%s' AS DATETIME(6)) + INTERVAL TIMESTAMPDIFF(SECOND, '%s', "
-                  "CONVERT_TZ('%s', '+00:00', @@time_zone)) SECOND)",
+                  "CONVERT_TZ('%s', '+00:00', @@time_zone))",
                   utc, like, like);
+    if (!early && !late)
+        writer_format(w,
+                      " + SIGN(~0 + ('" AMBIGUOUS_TIME "' <> '' AND CONVERT_TZ(CONVERT_TZ('%s', "
+                      "'+00:00', @@time_zone), @@time_zone, '+00:00') <> CAST('%s' AS "
+                      "DATETIME(6)))) - 1",
+                      utc, utc);
+    writer_format(w, " SECOND)");
 }
 
 void maria_append_value(struct writer *w, assent_type type, struct bytes value)

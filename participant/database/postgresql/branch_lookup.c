@@ -156,23 +156,19 @@ static void take_result(struct postgresql *pg, unsigned step, const PGresult *fo
     }
 }
 
-/* The error concerns the current step and all later ones. A lookup can do without a journal that is
- * missing or forbidden. A commit also does without a locked one, since the holder of the lock may
- * be waiting for that commit. */
+/* The error concerns the current step and all later ones. A commit does without a journal that is
+ * unusable or locked, since the holder of the lock may be waiting for that commit. */
 static void take_error(struct postgresql *pg, const PGresult *result)
 {
     struct job error = {0};
     pg_fail(pg, &error, result, false);
-    const unsigned failed = pg->received < pg->steps.len ? pg->steps.data[pg->received] : 0;
-    const bool unreadable = error.status == ASSENT_SQL_FAILED &&
-                            (failed == QUERY_IDS || failed == STEP_DEFINE + QUERY_IDS);
     for (; pg->received < pg->steps.len; pg->received++) {
         const unsigned step = pg->steps.data[pg->received];
         for (uint32_t i = 0; step < QUERIES && i < pg->c.batch.n; i++) {
             struct job *job = pg->c.batch.job[i];
             if (!needs(job, step))
                 continue;
-            if (!pg->c.broken && (unreadable || step == QUERY_RECORD))
+            if (!pg->c.broken && step == QUERY_RECORD)
                 job->journaled = false;
             else
                 job_fail_like(job, 0, &error);

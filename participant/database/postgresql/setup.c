@@ -16,6 +16,14 @@
     "(current_setting('synchronous_standby_names') = 'walproposer' AND "                           \
     "current_setting('neon.safekeepers', true) <> '')"
 
+/* Migration tools drop unknown tables from the application's schemas. The default journal is
+ * therefore created in this schema, which ends the path of each session. */
+#define OWN_SCHEMA "assent_internal"
+#define EXTEND_PATH                                                                                \
+    "CASE WHEN strpos(current_setting('search_path'), '" OWN_SCHEMA "') = 0 THEN "                 \
+    "set_config('search_path', concat_ws(', ', nullif(current_setting('search_path'), ''), "       \
+    "'" OWN_SCHEMA "'), false) END"
+
 #define JOURNAL_COLUMNS "(entry text COLLATE \"C\" PRIMARY KEY, name text NOT NULL)"
 
 /* ---- connections ---- */
@@ -81,7 +89,7 @@ const char pg_settings[] =
     "SELECT set_config('application_name', $1, false), "
     "set_config('standard_conforming_strings', 'on', false), "
     "set_config('DateStyle', 'ISO', false), set_config('bytea_output', 'hex', false), "
-    "set_config('extra_float_digits', '3', false), " PG_BE_SYNCHRONOUS ", "
+    "set_config('extra_float_digits', '3', false), " PG_BE_SYNCHRONOUS ", " EXTEND_PATH ", "
     "CASE WHEN version() LIKE '%linux%' OR (version() LIKE ANY ('{%darwin%,%bsd%}') AND "
     "current_setting('server_version_num')::int >= 150000) THEN "
     "set_config('client_connection_check_interval', '500', false) END, "
@@ -166,6 +174,8 @@ void pg_identify(struct connection *c, struct job *job, struct identity *out)
     char token[QUERY_BYTES];
     if (*pg->name == '\0')
         refuse_pooler(pg, job);
+    if (*pg->name == '\0' && job->status == ASSENT_OK)
+        pg_rows(pg, job, "SELECT " EXTEND_PATH, NULL);
     if (job->status != ASSENT_OK)
         return;
     /* With target_session_attrs in the URL, libpq may have chosen a standby. */
@@ -279,6 +289,26 @@ static bool journal_would_be_published(struct postgresql *pg, struct job *job)
              pg_rows(pg, job, by_schema, journal) > 0));
 }
 
+/* If the role may not create a schema, inspect_journal() creates the table in the current one. */
+static void create_journal_apart(struct postgresql *pg, struct job *job)
+{
+    if (pg_rows(pg, job,
+                "SELECT WHERE to_regclass('" SQL_JOURNAL_DEFAULT "') IS NULL AND NOT EXISTS "
+                "(SELECT FROM pg_publication WHERE puballtables)",
+                NULL) != 1)
+        return;
+    if (pg_rows(pg, job,
+                "SELECT WHERE to_regnamespace('" OWN_SCHEMA "') IS NULL AND "
+                "has_database_privilege(current_database(), 'CREATE')",
+                NULL) == 1)
+        PQclear(PQexec(pg->conn, "CREATE SCHEMA IF NOT EXISTS " OWN_SCHEMA));
+    if (pg_rows(pg, job,
+                "SELECT WHERE has_schema_privilege(to_regnamespace('" OWN_SCHEMA "'), 'CREATE')",
+                NULL) == 1)
+        PQclear(PQexec(pg->conn, "CREATE TABLE IF NOT EXISTS " OWN_SCHEMA "." SQL_JOURNAL_DEFAULT
+                                 " " JOURNAL_COLUMNS));
+}
+
 static void inspect_journal(struct postgresql *pg, struct job *job, struct facts *out)
 {
     const char *journal = pg->c.setup->journal.text;
@@ -363,14 +393,17 @@ void pg_inspect(struct connection *c, struct job *job, struct facts *out)
                     "the journal's schema cannot be used: run CREATE SCHEMA IF NOT EXISTS %.*s; "
                     "GRANT USAGE, CREATE ON SCHEMA %.*s TO %s",
                     schema_len, journal, schema_len, journal, PQgetvalue(is, 0, 4));
-    out->without_journal = *journal == '\0' || (usable && journal_would_be_published(pg, job));
-    if (usable && out->without_journal)
-        job_notice(job,
-                   "a publication would include the journal, so there is none, and no restore "
-                   "point is possible. Create it on each subscriber, and only then here: CREATE "
-                   "TABLE %s " JOURNAL_COLUMNS "; GRANT SELECT, INSERT, DELETE ON %s TO %s",
-                   journal, journal, PQgetvalue(is, 0, 4));
+    out->without_journal = *journal == '\0';
+    if (strcmp(journal, SQL_JOURNAL_DEFAULT) == 0)
+        create_journal_apart(pg, job);
+    const bool is_published = usable && journal_would_be_published(pg, job);
+    if (is_published)
+        job_problem(job,
+                    "a publication would include the journal, and stop a subscriber that lacks it. "
+                    "Create it on each subscriber, and only then here: CREATE "
+                    "TABLE %s " JOURNAL_COLUMNS "; GRANT SELECT, INSERT, DELETE ON %s TO %s",
+                    journal, journal, PQgetvalue(is, 0, 4));
     PQclear(is);
-    if (usable && !out->without_journal && job->status == ASSENT_OK)
+    if (usable && !is_published && job->status == ASSENT_OK)
         inspect_journal(pg, job, out);
 }

@@ -62,6 +62,9 @@ for db in "${databases[@]}"; do
 done
 for id in "${!body[@]}"; do is "$id commits" "$(request PUT "$id" "${body[$id]}")" committed; done
 for db in "${databases[@]}"; do is "$db has one row for each id" "$(id_rows "$db")" 3; done
+for db in "${databases[@]}"; do
+    is "$db: a later attempt commits" "$(request PUT "$db-4~attempt-2" "$(branch "$db" "$db-4~attempt-2" prepare_with_id)")" committed
+done
 keys=$(generated_id) cancelled=$(generated_id)
 is 'keys commit' "$(request PUT "$keys" "$(add dc1/a)"), $(request PUT chosen "$(add dc1/b 1)")" 'committed, committed'
 is 'a row commits with a key' "$(request PUT both "$(insert ledger both), $(add dc1/c 1)")" committed
@@ -93,6 +96,10 @@ for id in "${!body[@]}"; do
 done
 for db in "${databases[@]}"; do
     is "$db refuses a new branch under such an id" "$(request PUT "$db-3" "$(branch "$db" "$db-3" prepare_with_id)")" 'refused ID_REUSED'
+done
+for db in "${databases[@]}"; do
+    is "$db has evidence of a later attempt under the id itself" "$(request GET "$db-4") $(jq -c .committed_in "$WORK/answer")" "committed [\"$db\"]"
+    is '... and refuses the first attempt' "$(request PUT "$db-4" "$(branch "$db" "$db-4" prepare_with_id)")" 'refused ID_REUSED'
 done
 is 'the service refuses another payload' "$(request PUT call "${CALL/1/2}")" 'refused ID_REUSED'
 is 'the service has confirmed one reservation' "$(reservations seats 'count(*)' "state = 'confirmed'")" 1
@@ -132,7 +139,7 @@ like 'a new gateway knows of the restore, and the Python package passes on its w
 is 'a commit that only one of its databases can show is not reported as whole' "$(request PUT half "$half")" 'unknown FORGOTTEN'
 for db in "${databases[@]}"; do
     is "$db still knows its ids" "$(request PUT "$db-1" "${body[$db-1]}") $(request DELETE "$db-2") $(request DELETE "$db-3")" 'committed committed committed'
-    like "$db has applied each once" "$(items "$db")" "^(both late )?$db-1 $db-2 $db-3\$"
+    like "$db has applied each once" "$(items "$db")" "^(both late )?$db-1 $db-2 $db-3 $db-4~attempt-2\$"
 done
 fails 'a txid of the old cluster is not reported as aborted' 2 'before the cluster was restored' "$ASSENT" outcome "$txid"
 

@@ -41,17 +41,20 @@ ledger-new_root "$(pg_dump --schema-only --no-publications "$LEDGER")
     CREATE SUBSCRIPTION reports CONNECTION 'host=$WORK/ledger user=root dbname=bank' PUBLICATION everything" reports >/dev/null 2>&1
 databases_cluster c --datacenters 1
 ok 'the cluster starts' start_all || finish
+ok 'the status reports the publication' eventually warns 'ledger: a publication'
+branch_prepare 'UPDATE account SET balance = 0' ledger
 gateway_start
-ok 'the load runs' load_starts
-subscriber_has() { [ "$(ledger-new_root 'SELECT count(*) FROM joined' reports)" -gt "$1" ]; }
-subscriber_follows() { eventually subscriber_has "$(ledger 'SELECT count(*) FROM joined')"; }
-ok 'the subscriber follows' subscriber_follows
-create=$(assent status | sed -n 's/^NOTICE: ledger: a publication.* here: //p')
+like 'nothing commits without the journal' \
+    "$(curl -s -X PUT "$gateway_url/v1/txn/early" --json "{\"ops\": [{\"op\": \"branch\", \"name\": \"$branch\"}]}")" 'aborted.*assent_journal'
+create=$(assent status | sed -n 's/^WARNING: ledger: a publication.* here: //p')
 like 'the status says how to get a journal' "$create" '^CREATE TABLE'
 ledger-new_root "$create" reports && ledger_root "$create"
+ok 'the load then runs' load_starts
+subscriber_has() { [ "$(ledger-new_root 'SELECT count(*) FROM joined' reports)" -gt "$1" ]; }
+subscriber_follows() { eventually subscriber_has "$(ledger 'SELECT count(*) FROM joined')"; }
 has_journal() { [ "$(ledger 'SELECT count(*) FROM assent_journal')" -gt 5 ]; }
-ok 'the participant then uses it' eventually has_journal
-ok 'and the subscriber still follows' subscriber_follows
+ok 'the participant uses the journal' eventually has_journal
+ok 'the subscriber follows' subscriber_follows
 ledger-new_root 'DROP SUBSCRIPTION reports' reports 2>/dev/null
 
 # ---- a copy ----

@@ -24,10 +24,10 @@ is 'only their own programs need the libraries' \
 server_kill ledger
 fails 'check: a server that is down' 78 'no connection to the database' check_config ledger
 server_start ledger -c max_prepared_transactions=0
-ledger_root 'REVOKE CREATE ON SCHEMA public FROM pg_database_owner, PUBLIC'
+ledger_root 'REVOKE CREATE ON SCHEMA public FROM pg_database_owner, PUBLIC; REVOKE CREATE ON DATABASE bank FROM app'
 like 'check: what PostgreSQL lacks, with what mends it' "$(check_config ledger 2>&1)" \
     'ALTER SYSTEM SET max_prepared_transactions' 'GRANT SELECT, INSERT, DELETE ON assent_journal TO app'
-ledger_root 'GRANT CREATE ON SCHEMA public TO pg_database_owner'
+ledger_root 'GRANT CREATE ON SCHEMA public TO pg_database_owner; GRANT CREATE ON DATABASE bank TO app'
 PGPASSWORD=wrong fails 'check: a wrong password' 78 'password authentication failed.*database.password.*pgpass' check_config ledger
 sed -i s/sesame/wrong/ "$WORK/shop.cnf"
 fails 'check: the same in MariaDB' 78 'Access denied.*database.password.*my.cnf' check_config shop
@@ -166,6 +166,20 @@ txn "${T[@]}" sql ledger 'SELECT astray()' , sql shop 'CALL astray()'
 is 'what a procedure sets or locks ends with its transaction' \
     "$answer $(often ledger 'SELECT n FROM kept') $(ledger 'SELECT pg_try_advisory_lock(1)') $(often shop 'SELECT @@foreign_key_checks')" \
     'committed [["1.0"]] t [["1"]]'
+shop 'CREATE PROCEDURE remembers() SET @note = 7; CREATE PROCEDURE stages() CREATE TEMPORARY TABLE staged (n int) ENGINE=InnoDB;
+    CREATE PROCEDURE harmless() SELECT connection_id()'
+for leak in 'SELECT @note := 7' 'CALL remembers()'; do
+    txn "${T[@]}" sql shop "$leak"
+    is "the next transaction does not see the variable of $leak" "$answer $(often shop 'SELECT @note')" 'committed [[null]]'
+done
+txn "${T[@]}" sql shop 'CALL remembers()' , sql shop 'SELECT * FROM missing'
+is '... also after an abort' "$(often shop 'SELECT @note')" '[[null]]'
+txn "${T[@]}" sql shop 'CALL stages()'
+txn "${T[@]}" sql shop 'SELECT * FROM staged'
+like 'nor a temporary table' "$said" "doesn't exist"
+ok 'a procedure that leaves nothing behind keeps its connection' test "$(often shop 'CALL harmless()' | wc -l)" -lt 8
+is "the journal is outside of the application's schemas" \
+    "$(ledger "SELECT schemaname FROM pg_tables WHERE tablename = 'assent_journal'")" assent_internal
 fails "a session's lock is refused" 64 'take a guard' "$ASSENT" txn sql shop "SELECT get_lock('a', 0)"
 fails 'so is a parameter too many' 64 'more parameters than it uses' "$ASSENT" txn sql ledger "SELECT \$1, '\$2'" 1 2
 

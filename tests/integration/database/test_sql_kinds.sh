@@ -135,7 +135,8 @@ for db in "${xa[@]}"; do
     name=$("$ASSENT" branch "$db")
     $db "XA START '$name'; XA END '$name'; /*M! SET STATEMENT pseudo_slave_mode=1 FOR */ XA PREPARE '$name'"
     txn "${T[@]}" branch "$name"
-    is "$db: an empty branch without a row in the journal commits" "$answer $(told .finished)" 'committed true'
+    like "$db: a branch without a row in the journal is refused" "$reason $said" '^SQL_FAILED .*no row in the journal'
+    ok "$db: and rolled back" eventually nothing_prepared
 done
 name=$("$ASSENT" branch --within 200ms shop)
 ledger "BEGIN; PREPARE TRANSACTION '$name'"
@@ -196,6 +197,19 @@ like 'and when its outcome is asked for' "$("${request[@]}")" "${mixed[@]}"
 export DEADLINE
 ok 'Python: types, branches and the mixed outcome' env PYTHONPATH=clients/python python3 -B "$(dirname "$0")/sql_types.py" "$gateway_url" "${databases[@]}"
 ok 'JavaScript: the same' node "$(dirname "$0")/sql_types.mjs" "$gateway_url"
+gateway_stop
+
+shop_root "USE mysql; INSERT INTO time_zone VALUES (1, 'N'); INSERT INTO time_zone_name VALUES ('Autumn', 1);
+    INSERT INTO time_zone_transition_type VALUES (1, 0, 3600, 0, 'W'), (1, 1, 7200, 1, 'S');
+    INSERT INTO time_zone_transition VALUES (1, 1774746000, 1), (1, 1792890000, 0); SET GLOBAL time_zone = 'Autumn'"
+stop shop && start shop
+gateway_start
+unix_time() {
+    curl -sL "$gateway_url/v1/txn" --json '{"ops": [{"op": "sql", "database": "shop", "statement": "SELECT UNIX_TIMESTAMP(?)",
+        "parameters": [{"timestamp": "'"$1"'"}]}]}'
+}
+like 'a time in the repeated hour is stored as that instant' "$(unix_time 2026-10-25T00:30:00Z)" 1792888200
+like '... or refused' "$(unix_time 2026-10-25T01:30:00Z)" 'aborted.*time zone repeats'
 gateway_stop
 
 ok 'all settles' settled

@@ -180,10 +180,9 @@ ok 'a pooler in session mode works' commits 'SELECT 1'
 ledger 'DROP TABLE assent_journal'
 ledger_root 'CREATE PUBLICATION everything FOR ALL TABLES' 2>/dev/null
 with "$LEDGER"
-ok 'a database that publishes all tables passes the check' check_config
-start_all
-commits 'INSERT INTO item VALUES (1)'
-is 'and gets no journal' "$(ledger "SELECT to_regclass('assent_journal'), count(*) FROM item")" $'\t1'
+fails 'a database that publishes all tables fails the check' 78 'on each subscriber.*CREATE TABLE assent_journal' check_config
+is 'and gets no journal' "$(ledger "SELECT to_regclass('assent_journal')")" ''
+ledger 'INSERT INTO item VALUES (1)'
 ledger_root 'DROP PUBLICATION everything'
 with "$LEDGER" 'journal: none'
 start_all

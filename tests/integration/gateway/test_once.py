@@ -215,11 +215,32 @@ class Once(Case):
         self.assertEqual(self.one.call("DELETE", self.url + "?settle=true").code, 400)
         self.moved(0)
 
-    def test_a_lookup_follows_the_attempts_of_an_id(self) -> None:
+    def outcomes(self, *requests: str) -> list[tuple[int, str | None]]:
+        answers = [self.two.call(*f"{each.replace(' ', ' ' + self.url)}".split()) for each in requests]
+        return [(each.code, each.body.get("reason")) for each in answers]
+
+    def test_an_id_names_all_of_its_attempts(self) -> None:
         for id in self.id, f"{self.id}~attempt-2":
-            self.assertEqual(self.one.call("DELETE", f"/v1/txn/{id}").code, 409)
-        for code in 404, 200:
-            answer = self.two.call("GET", self.url + "?attempts=true")
-            self.assertEqual((answer.code, answer.body["id"]), (code, f"{self.id}~attempt-3"))
-            self.one.txn(self.transfer, answer.body["id"])
+            self.assertEqual(self.one.call("DELETE", f"/v1/txn/{id}?settle=true", '{"ops": [{"op": "delete", "key": "dc1/-"}]}').code, 409)
+        self.assertEqual(self.outcomes("GET "), [(404, "NOT_FOUND")])  # A block may be repeating its work.
+        answer = self.two.call("GET", self.url + "?attempts=true")
+        self.assertEqual((answer.code, answer.body["id"]), (404, f"{self.id}~attempt-3"))
+        self.one.txn(self.transfer, answer.body["id"])
+        self.assertEqual(self.outcomes("GET ", "DELETE ", "GET ?attempts=true"), [(200, None)] * 3)
+        self.assertEqual(self.two.call("GET", self.url).body["id"], self.id)
         self.moved(1)
+
+    def test_a_cancellation_ends_all_attempts_and_keeps_the_reason_of_the_work(self) -> None:
+        self.one.txn([{"op": "check", "key": "dc1/-", "exists": True}], self.id)
+        self.assertEqual(self.outcomes("GET ", "GET ?attempts=true"), [(409, "CHECK_FAILED"), (404, "NOT_FOUND")])
+        self.assertEqual(self.outcomes("DELETE ", "DELETE ", "GET ", "GET ?attempts=true"),
+                         [(409, "CHECK_FAILED")] * 3 + [(409, "ROLLED_BACK")])
+        self.assertEqual(self.one.txn(self.transfer, f"{self.id}~attempt-2").code, 409)
+        self.assertEqual(self.two.call("GET", self.url + "~attempt-3").code, 404)
+        self.fails(self.one.txn(self.transfer, "a~attempt-b"), 400, "reserved")
+        self.moved(0)
+
+    def test_a_commit_after_a_cancellation_is_found(self) -> None:
+        self.one.call("DELETE", self.url)
+        self.one.txn(self.transfer, f"{self.id}~attempt-2")
+        self.assertEqual(self.outcomes("GET ", "DELETE "), [(200, None)] * 2)

@@ -72,11 +72,12 @@ struct part *application_add(struct attempt *a, enum side side, enum share_kind 
 /* In MariaDB, an application writes the journal itself. Without that, its branch has no proof. */
 void application_prepare(void *part)
 {
-    const struct part *p = part;
+    struct part *p = part;
     struct server_model *server = &bed.server[p->side];
     const struct sql_id id = application_id(p->caller, "");
     const struct sql_id_row row = sql_id_row(&id, p->node, &p->id);
     const bool writes = server->flavour == SERVER_MARIADB && !(has(STANDBYS) && fault(3));
+    p->lacks_proof = server->flavour == SERVER_MARIADB && !writes;
     server_prepare(server, p->txn->name.text, writes, writes && p->tagged ? &row : NULL);
 }
 

@@ -3,7 +3,6 @@
 
 #define WAIT_US    (SQL_BRANCH_WAIT_MS * UINT64_C(1000))
 #define DECIDED_US 50000u /* Without faults, rows are unlocked this soon after the decision. */
-#define ANSWER_US  (4 * SECOND_US) /* Without faults, a participant is answered this soon. */
 #define ORPHAN_US  ((BRANCH_MS + 2500) * UINT64_C(1000)) /* Two recovery scans may be needed. */
 
 struct share *share_of(const struct txid *txid, node_id node)
@@ -125,20 +124,12 @@ static void check_order(const struct part *outer)
                 "a database commits before the one that was entered later");
 }
 
-/* After a replacement, no coordinator knows whom to ask. A lost owner cannot reach any. */
-static void check_order_timeout(struct attempt *a, const struct process *by)
+static void check_order_abandoned(struct attempt *a, const struct process *by)
 {
-    const enum side side = by->side;
-    const struct share *inner = &a->share[side == SHOP ? LEDGER : SHOP];
-    const node_id owner = map_owner(rig_map(), voter_of(inner));
-    uint64_t possible_us = MAX(world.faults_until_us, world.serverless_until_us[owner]);
-    a->share[side].is_outer = false;
-    EACH_PART_OF (p, inner)
-        possible_us = MAX(MAX(possible_us, p->answered_us),
-                          p->txn->state == IS_PREPARED ? NOW_US : p->finished_us);
-    require(NOW_US < possible_us + ANSWER_US || cluster_node(rig_file(), owner) == NULL ||
-                has(REPLACES) || by->id == world.gone,
-            inner->part[0], "a commit waits for another one that has long been done");
+    const struct share *inner = &a->share[by->side == SHOP ? LEDGER : SHOP];
+    a->share[by->side].is_outer = false;
+    require(cluster_node(rig_file(), voter_of(inner)) == NULL, inner->part[0],
+            "a commit stops waiting for a participant that has not been removed");
 }
 
 void checks_changed(struct server_txn *txn, enum server_state from)
@@ -191,6 +182,9 @@ static void check_vote(struct share *s, const struct machine *m, const struct ms
     s->condemned = !has(ONE_OWNER) && connections_roll_back(p);
     if (s->vote == VOTE_PREPARED)
         checks_replica(s, false);
+    EACH_PART_OF (each, s)
+        require(s->vote != VOTE_PREPARED || !each->lacks_proof, each,
+                "a participant votes for a branch whose commit it could not confirm");
     if (!has(ONE_OWNER))
         return;
     require(!s->attempt->repeats || !contains(vote->detail, taken, sizeof taken - 1), p,
@@ -340,10 +334,10 @@ void checks_warned(const char *event, const char *sentence)
     EACH_ATTEMPT (a)
         a->share[by->side].diverged |=
             diverged && strstr(sentence, txid_text(&a->txid, txid)) != NULL;
-    if (strcmp(event, "database.order_timeout") == 0)
+    if (strcmp(event, "database.order_abandoned") == 0)
         EACH_ATTEMPT (a)
             if (strstr(sentence, txid_text(&a->txid, txid)) != NULL)
-                check_order_timeout(a, by);
+                check_order_abandoned(a, by);
     if (strcmp(event, "database.left_prepared") == 0)
         EACH_PART (p)
             p->listed |= strstr(sentence, p->txn->name.text) != NULL &&

@@ -60,6 +60,7 @@ struct part {
     struct proof witness;     /* The proof of its commit, which the server has confirmed. */
     uint64_t position;        /* That of its first commit, or 0. */
     uint64_t finished_us;     /* When it was last committed or rolled back, or 0. */
+    bool lacks_proof;         /* Its application has left out the journal's row. */
     uint64_t unlock_by_us;    /* Without faults, it must have ended by then. */
     uint64_t preparing_us;    /* When the participant last saw its prepare running, or 0. */
     uint64_t not_before_us;   /* The service has asked for no earlier call. */
@@ -92,7 +93,7 @@ struct share {
     bool early;     /* Its statements ran before another owner's commit with the same guard. */
     bool condemned; /* Since its vote, a rollback of its part has been able to arrive. */
     bool diverged;  /* The operator has been warned about it. */
-    bool is_outer;  /* It commits after the other share, unless that wait reaches its limit. */
+    bool is_outer;  /* It commits after the other share, unless that one's voter is removed. */
 };
 
 /* One transaction of Assent. */

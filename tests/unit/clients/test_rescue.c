@@ -149,7 +149,7 @@ static void ask(struct inquests *all, struct bytes named)
 {
     struct event ev = {.msg = msg_new(MSG_DOUBT_ASK, NULL)};
     ev.msg->doubt_ask.body = doubt_ask_encode(&(struct doubt_ask){.named = named});
-    inquest_ask(all, &ev, &(struct witness){.account = second_is_in_memory}, &effects);
+    inquest_ask(all, &ev, &(struct inquest_witness){.account = second_is_in_memory}, &effects);
     msg_unref(ev.msg);
 }
 
@@ -198,8 +198,8 @@ static void a_list_continues_after_the_named_transaction(void **state)
         struct doubt_head head;
         ev.msg->doubt_ask.body = doubt_ask_encode(
             &(struct doubt_ask){DOUBT_OPEN, DOUBTS_MAX, 0, bytes_of(last.b, TXID_BYTES)});
-        inquest_ask(&(struct inquests){0}, &ev, &(struct witness){.list = list_a_page_and_one},
-                    &effects);
+        inquest_ask(&(struct inquests){0}, &ev,
+                    &(struct inquest_witness){.list = list_a_page_and_one}, &effects);
         msg_unref(ev.msg);
         struct reader r = reader_of(blob_bytes(answer().body));
         doubt_head_read(&r, &head);

@@ -33,7 +33,6 @@ static struct {
     } block[2];
     const struct server_txn *stuck[2]; /* No commit of these reaches the server. */
     const struct server_txn *watched;
-    int order_timeouts;
 } world;
 
 static bool is_stuck(const struct process *p, const struct job *job)
@@ -71,7 +70,6 @@ static void cut(struct job *job)
 
 static void warn(const char *event, const char *sentence)
 {
-    world.order_timeouts += strcmp(event, "database.order_timeout") == 0;
     sim_say(&rig.sim, "%s: %s", event, sentence);
 }
 
@@ -279,9 +277,7 @@ static uint64_t wait_for_stuck_database_us(void)
     commit_block(world.block, LEDGER);
     world.stuck[0] = world.block->branch[SHOP];
     world.watched = world.block->branch[LEDGER];
-    const uint64_t us = time_until(has_committed);
-    assert_int_equal(world.order_timeouts, mutant_active == MUTANT_NONE);
-    return us;
+    return time_until(has_committed);
 }
 
 /* A successor inherits two commits. The shop waits for one, and the other for the shop. */
@@ -345,10 +341,11 @@ static void the_order_of_commits_needs_no_question_after_the_decision(void **sta
     assert_time(outer_commit_after_start_us, 40, 60, MUTANT_ORDER_DROPS_EARLY_QUESTION);
 }
 
-static void a_commit_waits_ten_seconds_for_another_database(void **state)
+/* The measurement ends after 15 s. */
+static void a_commit_waits_for_another_database_without_a_limit(void **state)
 {
     (void)state;
-    assert_time(wait_for_stuck_database_us, 10000, 10500, MUTANT_ORDER_WAITS_FOREVER);
+    assert_time(wait_for_stuck_database_us, 15000, 15100, MUTANT_ORDER_TIMES_OUT);
 }
 
 static void a_successor_confirms_one_commit_while_another_waits(void **state)
@@ -365,7 +362,7 @@ int main(void)
         cmocka_unit_test(a_drain_begins_at_once_and_lasts_two_seconds),
         cmocka_unit_test(a_drain_ends_a_second_after_the_last_branch),
         cmocka_unit_test(the_order_of_commits_needs_no_question_after_the_decision),
-        cmocka_unit_test(a_commit_waits_ten_seconds_for_another_database),
+        cmocka_unit_test(a_commit_waits_for_another_database_without_a_limit),
         cmocka_unit_test(a_successor_confirms_one_commit_while_another_waits),
     };
     return cmocka_run_group_tests_name("pauses", tests, NULL, NULL);

@@ -190,6 +190,39 @@ int force_transaction(const struct command_call *call, assent *db, const struct 
     return rc;
 }
 
+/* Returns whether a database may be keeping a committed transaction until another has committed. */
+static bool may_wait(const struct force_call *own)
+{
+    const struct evidence *e = own->doubts.txn;
+    int databases = 0;
+    for (int i = 0; i < e->participants.n; i++) {
+        const struct cluster_node *node = cluster_node(own->doubts.cluster, e->participants.id[i]);
+        databases += node != NULL && cluster_has_database(node);
+    }
+    return databases > 1 && e->in_doubt == 0 && own->outcome == OUTCOME_COMMITTED;
+}
+
+/* A standby may have inherited the wait, so all nodes with a database are asked. The others refuse. */
+static void end_waits(const struct command_call *call)
+{
+    const struct force_call *own = call->own;
+    const struct cluster *c = own->doubts.cluster;
+    struct blob *order = force_encode(
+        &own->txid, &(struct outcome){OUTCOME_COMMITTED, own->doubts.txn->commit_ts, ASSENT_OK});
+    for (int i = 0; i < c->nodes; i++) {
+        const struct nodes_question question = {
+            .type = MSG_FORCE, .body = order, .only = c->node[i].id};
+        struct node_answers nodes = {0};
+        if (cluster_has_database(&c->node[i]) && own->doubts.answer[i].status == ASSENT_OK &&
+            admin_ask(own->db, &question, doubt_timeout_ms(call), &nodes) == ASSENT_OK &&
+            nodes.cluster == c && nodes.answer[i].status == ASSENT_OK &&
+            call->output != OUTPUT_JSON)
+            printf("%s: commits without waiting for the other databases\n", c->node[i].name);
+        admin_answers_free(&nodes);
+    }
+    blob_unref(order);
+}
+
 static int force(const struct command_call *call)
 {
     const struct force_call *own = call->own;
@@ -199,6 +232,8 @@ static int force(const struct command_call *call)
         rc = look(call);
     if (rc == 0)
         rc = force_transaction(call, own->db, &own->doubts, own->doubts.txn, own->outcome);
+    if (rc == 0 && may_wait(own))
+        end_waits(call);
     return rc == 0 && call->output == OUTPUT_JSON ? look(call) : rc;
 }
 
@@ -224,7 +259,7 @@ static int run(struct command_call *call)
     }
     if (rc == 0)
         rc = judge(call, &own->doubts, own->doubts.txn, own->outcome);
-    if (rc == 0 && own->doubts.txn->in_doubt > 0)
+    if (rc == 0 && (own->doubts.txn->in_doubt > 0 || may_wait(own)))
         rc = force(call);
     if (rc == 0 && call->output == OUTPUT_JSON)
         command_json_print(doubt_json(&own->doubts, own->doubts.txn, true));
@@ -247,7 +282,8 @@ const struct command command_force = {
         "retention time). If the coordinators later turn out to have decided otherwise, the "
         "transaction is permanently reported as mixed (a heuristic mixed outcome). The command "
         "adds the transaction's keys to $XDG_STATE_HOME/assent/forced.jsonl (by default under "
-        "~/.local/state), and requires an admin client.",
+        "~/.local/state), and requires an admin client. For a committed transaction, it makes each "
+        "database commit without waiting for the others, which frees its locks early.",
     .connects = true,
     .options = options,
     .option = option,

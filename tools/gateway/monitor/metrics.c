@@ -55,8 +55,6 @@ static const struct plain {
      "Database warnings that assent status shows."},
     {"database_journal_bytes", NODE_FIELD_database_journal_bytes, 1,
      "Size of the journal table with its index, as the database server estimates it."},
-    {"database_order_timeouts_total", NODE_FIELD_database_order_timeouts, 1,
-     "Commits that did not wait any longer for a database that the block had entered later."},
     {"database_lock_waits", NODE_FIELD_database_lock_waits, 1,
      "Lock waits in which a block that has run for more than a second waits or holds the lock."},
     {"database_lock_wait_seconds", NODE_FIELD_database_lock_wait_ms, MS,

@@ -108,6 +108,11 @@ static void take_result(struct adapter *a, struct piece *piece)
                  piece->name.text);
     if (job->status == ASSENT_SQL_FAILED && job_lookup(job)->absent)
         job->cause.kind = ABORT_NO_BRANCH;
+    if (job->status == ASSENT_OK && job->proof.kind == PROOF_NONE &&
+        !MUTANT(SQL_BRANCH_NEEDS_NO_PROOF))
+        job_fail(job, ASSENT_SQL_FAILED,
+                 "the branch has no row in the journal, so its commit could not be confirmed: "
+                 "run all statements that 'assent branch -o json' lists under prepare");
     piece->prepared = job->prepared;
     piece->has_id_row = piece->claim != NULL && *job_lookup(job)->row.entry == '\0';
     if (job->proof.kind != PROOF_JOURNAL_ROW || !journal_may_lose(a, piece)) /* D6 */

@@ -289,12 +289,13 @@ void second_phase_timer(struct adapter *a, struct transaction *t)
         tell(a, t);
 }
 
-void second_phase_may_commit(struct adapter *a, struct transaction *t)
+bool second_phase_may_commit(struct adapter *a, struct transaction *t)
 {
-    const bool waits = t->order.awaited != 0 && t->order.until_us != 0 && t->state == TXN_FINISHING;
+    const bool waits = t->order.awaited != 0 && t->order.began_us != 0 && t->state == TXN_FINISHING;
     t->order.awaited = 0;
     if (waits)
         tell(a, t);
+    return waits;
 }
 
 void second_phase_decided(struct adapter *a, struct transaction *t, struct effect *record,

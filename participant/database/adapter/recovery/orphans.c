@@ -301,14 +301,17 @@ bool orphans_hear(struct adapter *a, const struct event *e)
     return o->has_verdict || o->unused != was_unused;
 }
 
-void orphans_may_commit(struct adapter *a, const struct txid *txid)
+bool orphans_may_commit(struct adapter *a, const struct txid *txid)
 {
+    bool has_waited = false;
     for (struct orphan *o = a->orphans->by_name; o != NULL; o = o->hh.next) {
         if (o->commit.order.awaited == 0 || !txid_equal(&o->txid, txid))
             continue;
         o->commit.order.awaited = 0;
         carry_out(a, o, o->verdict);
+        has_waited = true;
     }
+    return has_waited;
 }
 
 /* ---- jobs and scans ---- */

@@ -30,8 +30,9 @@ bool orphans_include(const struct adapter *a, const struct sql_name *name);
 bool orphans_loaded(struct adapter *a, const struct sql_name *name, const struct record *outcome);
 /* Takes a coordinator's answer to NAME_ASK. Returns whether it has decided an orphan. */
 bool orphans_hear(struct adapter *a, const struct event *e);
-/* Ends the wait of this transaction's orphans for another database (D11). */
-void orphans_may_commit(struct adapter *a, const struct txid *txid);
+/* Ends the wait of this transaction's orphans for another database (D11). Returns whether there
+ * was one. */
+bool orphans_may_commit(struct adapter *a, const struct txid *txid);
 /* Frees the job. */
 void orphans_job_ended(struct adapter *a, struct job *job);
 

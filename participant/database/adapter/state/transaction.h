@@ -79,7 +79,7 @@ struct order_wait {
     node_id
         awaited;   /* That database's participant. It is 0 if there is no wait, or none any more. */
     bool is_asked; /* The question has left with the vote. */
-    uint64_t ask_us, until_us; /* They are 0 until the wait begins. */
+    uint64_t ask_us, began_us; /* They are 0 until the wait begins. */
 };
 
 struct transaction {
