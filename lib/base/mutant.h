@@ -369,6 +369,7 @@
     X(SQL_BLINDNESS_FORGOTTEN, "a restart forgets that commits have left no evidence") \
     X(SQL_LOST_ID_IS_ABSENT, "absence counts as proof on a server that has lost commits") \
     X(SQL_ONE_WITNESS, "a commit on the new server hides the loss of the old one's") \
+    X(OWNER_ACCEPTS_OLD_SERVER, "a new owner votes at a server that lacks its predecessor's commits") \
     X(SQL_WITNESS_FORGOTTEN, "a restart forgets what the server has confirmed") \
     X(SQL_WITNESS_SWEPT, "a witness's row is deleted, and then reported as lost") \
     X(SQL_OLD_REPORT_IS_LOSS, "a peer's report of a row that an earlier term deleted is a loss") \

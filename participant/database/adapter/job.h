@@ -68,6 +68,8 @@ struct witness {
     struct journal_key survivor; /* The last key up to the proof that the scan has found. */
     enum fate numbered;          /* The fate of the transaction that has the proof's id now. */
     bool is_on_timeline;         /* The id dates from the server's present timeline. */
+    bool is_missing;             /* It is inherited, and the last check has not found it (D14). */
+    bool is_reported;            /* The warning of a loss includes it. */
     bool is_old_report; /* A peer has reported it when its row was old enough to be deleted. */
 };
 

@@ -15,7 +15,7 @@ if [ -n "${MYSQL_BIN-}" ]; then
     server_start depot --performance-schema=1
 fi
 export PG_BIN LEDGER WORK
-export -f ledger shop depot
+export -f ledger shop depot journal_path
 for db in "${databases[@]}"; do
     $db 'CREATE TABLE note (n int); CREATE TABLE item (id int PRIMARY KEY, n int NOT NULL);
         INSERT INTO item VALUES (1, 0), (2, 0), (3, 0), (4, 0)'

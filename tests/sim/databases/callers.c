@@ -247,6 +247,7 @@ void callers_hear(const struct request *r)
                 (ids.disasters > 0 && (!p->generated || p->made_ms <= ids.recovered_ms)),
             NULL, "an id is forgotten although no loss can have taken its receipt");
     require(!r->last || forgotten || m->answer == ID_NO_OUTCOME || !is_all_finished() ||
+                world.is_server_refused ||
                 (m->answer == ID_JUDGED && m->verdict.kind != VERDICT_UNKNOWN),
             NULL, "an id gets no final answer after the faults have healed");
 }

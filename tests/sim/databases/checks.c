@@ -173,15 +173,27 @@ void checks_replica(const struct share *s, bool confirms)
     }
 }
 
+static bool lacks_a_commit(void)
+{
+    EACH_PART (p)
+        if (p->lost || p->restored || p->reused)
+            return true;
+    return false;
+}
+
 static void check_vote(struct share *s, const struct machine *m, const struct msg_vote *vote)
 {
-    static const char taken[] = "another transaction is deciding";
+    static const char taken[] = "another transaction is deciding", old_server[] = "old primary";
     const struct part *p = s->part[0];
     s->vote = vote->vote.kind;
     s->voted_us = NOW_US;
     s->condemned = !has(ONE_OWNER) && connections_roll_back(p);
     if (s->vote == VOTE_PREPARED)
         checks_replica(s, false);
+    if (contains(vote->detail, old_server, sizeof old_server - 1)) {
+        require(lacks_a_commit() && world.takeovers > 0, p, "an intact server is refused");
+        world.is_server_refused = world.loss_reported && NOW_US > world.faults_until_us;
+    }
     EACH_PART_OF (each, s)
         require(s->vote != VOTE_PREPARED || !each->lacks_proof, each,
                 "a participant votes for a branch whose commit it could not confirm");

@@ -221,7 +221,7 @@ static void recover(void)
         const bool has_scanned = world.scan_works || !has(FAILS_OVER);
         quiet = outcomes_are_settled() && has_scanned ? quiet + 1 : 0;
     }
-    while (!rig.sim.failed && !commits())
+    while (!rig.sim.failed && !commits() && !world.is_server_refused)
         require(NOW_US < until_us, NULL, "nothing commits after the faults");
     for (int i = 0; has(POINTS) && i < 3; i++)
         points_take(0, 0, i == 0 ? FIRST_OWNER : 0);

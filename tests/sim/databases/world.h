@@ -126,6 +126,7 @@ extern struct world {
     struct journal_key pruned;
     const struct part *sabotaged;
     int attempts, parts;
+    bool is_server_refused; /* An owner that has taken over has refused a part under D14. */
     struct attempt attempt[ATTEMPTS_MAX];
     struct part part[3 * ATTEMPTS_MAX];
     int pending; /* The number of orders and points that are under way. */

@@ -249,9 +249,9 @@ void lost_commits_scan_begins(struct adapter *a, struct job *scan)
 {
     struct lost_commits *all = a->lost_commits;
     all->scanned = 0;
-    all->checking = job_scan(scan)->urgent ? all->checked : all->connection;
+    all->checking = all->connection;
     const bool drops = all->n > 1 && all->scans % CHECK_EVERY == 0 && !job_scan(scan)->light;
-    if (all->n == 0 || job_scan(scan)->urgent || !(lost_commits_check_is_due(a) || drops))
+    if (all->n == 0 || !(lost_commits_check_is_due(a) || drops))
         return;
     for (; all->scanned < all->n; all->scanned++)
         job_add_witness(scan, &all->witness[all->scanned]);
@@ -272,6 +272,39 @@ static bool may_be_swept(const struct witness *w, const struct sql_name *own)
            (w->is_old_report || strncmp(w->proof.text, own->text, strlen(own->text)) != 0);
 }
 
+static bool lacks_inherited(const struct lost_commits *all)
+{
+    for (uint32_t i = 0; i < all->n; i++)
+        if (all->witness[i].is_missing)
+            return true;
+    return false;
+}
+
+bool lost_commits_admit(const struct adapter *a, struct transaction *t)
+{
+    if (MUTANT(OWNER_ACCEPTS_OLD_SERVER) || !lacks_inherited(a->lost_commits))
+        return true;
+    job_fail(t->job, ASSENT_UNREACHABLE,
+             "the server lacks commits of the previous owner, and may be an old primary or a copy: "
+             "correct the URL, or accept the loss as 'assent status' says");
+    t->job->cause.kind = ABORT_FINAL;
+    return false;
+}
+
+/* A missing witness that is kept finds the right server again, also after a restart. */
+static void settle(struct lost_commits *all, const struct witness *w, bool is_kept)
+{
+    for (uint32_t k = all->n; k-- > 0;) {
+        if (all->witness[k].confirmed != w->confirmed)
+            continue;
+        all->witness[k].is_missing = w->is_missing;
+        all->witness[k].is_reported = w->is_reported;
+        if (!is_kept)
+            all->witness[k] = all->witness[--all->n];
+    }
+    all->changed |= !is_kept;
+}
+
 void lost_commits_scan_ended(struct adapter *a, const struct job *scan)
 {
     struct lost_commits *all = a->lost_commits;
@@ -283,17 +316,19 @@ void lost_commits_scan_ended(struct adapter *a, const struct job *scan)
         if (job_scan(scan)->witness[i].fate == FATE_COMMITTED)
             implied = MAX(implied, job_scan(scan)->witness[i].sent);
     for (uint32_t i = 0; i < all->scanned; i++) {
-        const struct witness *w = &job_scan(scan)->witness[i];
-        if (w->fate == FATE_ROLLED_BACK && !may_be_swept(w, &scan->name)) {
-            add_loss(a, w);
-            lost = true;
+        struct witness w = job_scan(scan)->witness[i];
+        const bool is_lost = w.fate == FATE_ROLLED_BACK && !may_be_swept(&w, &scan->name);
+        /* The server may have it as prepared, and a new owner commits it again after this scan. */
+        const bool is_early = is_lost && job_scan(scan)->urgent;
+        w.is_missing = is_lost && w.connection == 0 && ownership_has_taken_over(a);
+        if (is_early) {
+            all->checked = 0;
+        } else if (is_lost && !w.is_reported) {
+            add_loss(a, &w);
+            lost = w.is_reported = true;
         }
-        if (w->fate == FATE_COMMITTED && w->confirmed > implied)
-            continue;
-        for (uint32_t k = all->n; k-- > 0;)
-            if (all->witness[k].confirmed == w->confirmed)
-                all->witness[k] = all->witness[--all->n];
-        all->changed = true;
+        settle(all, &w,
+               is_early || w.is_missing || (w.fate == FATE_COMMITTED && w.confirmed > implied));
     }
     if (lost)
         context_log(a, "database.lost_commits", "%s", sentence_of(a).text);
@@ -324,6 +359,9 @@ assent_status lost_commits_acknowledge(struct adapter *a, const struct txid *txi
         return ASSENT_OVERLOADED;
     if (a->lost_commits->lost_to_ms == 0 || !txid_equal(txid, &a->lost_commits->lost))
         return ASSENT_NOT_FOUND;
+    for (uint32_t k = a->lost_commits->n; k-- > 0;)
+        if (a->lost_commits->witness[k].is_reported)
+            a->lost_commits->witness[k] = a->lost_commits->witness[--a->lost_commits->n];
     a->lost_commits->lost_to_ms = 0;
     a->lost_commits->changed = true;
     lost_commits_store(a);
@@ -334,6 +372,9 @@ void lost_commits_status(const struct adapter *a, struct status *status)
 {
     if (a->lost_commits->lost_to_ms != 0)
         context_warn(status, "%s", sentence_of(a).text);
+    if (a->lost_commits->lost_to_ms != 0 && lacks_inherited(a->lost_commits))
+        context_warn(status, "it refuses transactions until then, or until its URL leads to the "
+                             "server of the previous owner");
 }
 
 const struct module lost_commits_module = {.size = sizeof(struct lost_commits),

@@ -24,6 +24,9 @@ void lost_commits_scan_begins(struct adapter *a, struct job *scan);
 /* Takes a successful scan. */
 void lost_commits_scan_ended(struct adapter *a, const struct job *scan);
 
+/* Returns false after failing the job of a new transaction. A standby that has taken over may have
+ * reached an old primary or a copy, so it needs its predecessor's last commits there (D14). */
+bool lost_commits_admit(const struct adapter *a, struct transaction *t);
 /* Returns whether the operator is being warned of a loss, and whether that may include `txid`. */
 bool lost_commits_exist(const struct adapter *a);
 bool lost_commits_may_include(const struct adapter *a, const struct txid *txid);

@@ -2,6 +2,7 @@
 
 #include "lib/base/invariant.h"
 #include "participant/database/adapter/evidence/idempotency.h"
+#include "participant/database/adapter/evidence/lost_commits.h"
 #include "participant/database/adapter/evidence/restore_point.h"
 #include "participant/database/adapter/protocol/branch_lookup.h"
 #include "participant/database/adapter/protocol/inquiry.h"
@@ -152,8 +153,9 @@ static bool names_admit(struct adapter *a, struct transaction *t)
 static bool begins(struct adapter *a, struct transaction *t)
 {
     if (!(protocol_admits(t) && ownership_admits(a, t) && restore_point_admits(a, t) &&
-          successor_admits(a, t) && adoption_admits(a, t) && slot_queue_admits(a, t) &&
-          group_admits(a, t) && a->ops->admits(a, t) && names_admit(a, t)))
+          successor_admits(a, t) && lost_commits_admit(a, t) && adoption_admits(a, t) &&
+          slot_queue_admits(a, t) && group_admits(a, t) && a->ops->admits(a, t) &&
+          names_admit(a, t)))
         return false;
     const bool has_its_ids = idempotency_admits(a, t);
     const bool is_admitted = drain_admits(a, t) && has_its_ids; /* A drain sees each arrival. */
