@@ -158,7 +158,7 @@ struct node_trouble {
     uint32_t delay_ms; /* the latest delay of a slow node, or how long a failure has lasted */
 };
 
-/* Why this coordinator cannot use a node, which may be itself. Without leases nothing is known. */
+/* Why this coordinator cannot use a node, which may be itself. */
 struct node_trouble coordinator_trouble(const struct coordinator *c, node_id node, uint64_t now_us);
 
 /* Calls back for every transaction in memory, for status and invariant checks. */

@@ -56,7 +56,8 @@ ASSENT_API assent_status assent_sql(assent_txn *t, const char *database, const c
 
 /* Adds a guard, which is an advisory lock. It is taken in each database before the transaction's
  * statements run there, and held until that database commits. Transactions with the same guard are
- * therefore serializable across all their databases. Guard names are separate from keys. If the
+ * therefore serializable across all their databases. Guard names are separate from keys. A
+ * transaction with a branch cannot have one. If the
  * transaction has no statements, the commit returns ASSENT_INVALID. */
 ASSENT_API assent_status assent_guard(assent_txn *t, const void *name, size_t name_len);
 

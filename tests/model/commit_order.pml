@@ -1,7 +1,7 @@
 /* Two committed blocks have entered two databases in opposite orders (docs/internals/databases.md,
  * "The order of commits"). Block t commits in database t last. An owner can be lost at any step, and
  * its successor knows a prepared part only after a scan. Messages can be lost, and are repeated.
- * With CALM, no wait reaches its limit, and every part must still commit. */
+ * With CALM, no operator ends a wait, and every part must still commit. */
 #define OTHER(d) (1 - (d))
 #define BIT(t) (1 << (t))
 

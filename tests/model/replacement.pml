@@ -2,7 +2,7 @@
  * (docs/internals/databases.md, "Replacing a participant"). The old participant's vote can reach any
  * of three acceptors at any time, and the other participants have voted "prepared". The choice of
  * the fencing map is atomic, because map.pml checks it. */
-bool has_manifest;  /* It is false if the old participant is of a released version. */
+bool has_manifest;  /* It is false if the stored vote names no prepared transactions. */
 bool vote[3];       /* The acceptor has a record with the vote. */
 bool finished[3];   /* It has accepted the vote, and has since deleted the record. */
 bool frozen[3];     /* It has promised or learned the map. */

@@ -1,7 +1,7 @@
 /* A pure state machine between a participant's core and its driver, through which a database or a
  * service takes part in transactions. To the core it is a slow disk: it delays a PREPARED record
  * until the database has prepared, and a COMMITTED or ABORTED record until it has finished.
- * participant/README.md has its layers, and docs/internals/databases.md its rules D1 to D11. */
+ * participant/README.md has its layers, and docs/internals/databases.md its rules D1 to D14. */
 #ifndef PARTICIPANT_DATABASE_ADAPTER_ADAPTER_H
 #define PARTICIPANT_DATABASE_ADAPTER_ADAPTER_H
 
