@@ -369,7 +369,6 @@
     X(SQL_BLINDNESS_FORGOTTEN, "a restart forgets that commits have left no evidence") \
     X(SQL_LOST_ID_IS_ABSENT, "absence counts as proof on a server that has lost commits") \
     X(SQL_ONE_WITNESS, "a commit on the new server hides the loss of the old one's") \
-    X(OWNER_ACCEPTS_OLD_SERVER, "a new owner votes at a server that lacks its predecessor's commits") \
     X(SQL_WITNESS_FORGOTTEN, "a restart forgets what the server has confirmed") \
     X(SQL_WITNESS_SWEPT, "a witness's row is deleted, and then reported as lost") \
     X(SQL_OLD_REPORT_IS_LOSS, "a peer's report of a row that an earlier term deleted is a loss") \
@@ -546,6 +545,7 @@
     X(STANDBY_INSPECTS_AGAIN, "a standby begins an inspection although its owner is unfit") \
     X(ORDER_NOT_ASKED_EARLY, "the order of commits costs a round trip of its own") \
     X(ORDER_DROPS_EARLY_QUESTION, "a question about the order is lost while its PREPARE waits") \
+    X(OWNER_ACCEPTS_OLD_SERVER, "a new owner votes at a server without its inherited commits") \
     X(ORDER_TIMES_OUT, "a database frees its locks while the later one is still down") \
     X(ORDER_AWAITS_ALL_ORPHANS, "a successor confirms no commit while another one waits") \
     X(DRAIN_ENDS_EARLY, "a drain ends before the applications have used their names") \

@@ -33,6 +33,8 @@ static struct {
     } block[2];
     const struct server_txn *stuck[2]; /* No commit of these reaches the server. */
     const struct server_txn *watched;
+    node_id voter;          /* It votes for the ledger's part of the next block. */
+    assent_status expected; /* This is the outcome of that block. */
 } world;
 
 static bool is_stuck(const struct process *p, const struct job *job)
@@ -92,6 +94,7 @@ static void start_machines(node_id standby)
         .ends = ends};
     memset(&world, 0, sizeof world);
     world.round_trip_us = ROUND_TRIP_US;
+    world.voter = FIRST_OWNER;
     rig_init(1, NULL);
     testbed_open(&(struct layout){.coordinators = COORDINATORS,
                                   .seat = {FIRST_OWNER, standby},
@@ -207,14 +210,14 @@ static uint64_t quiet_before_end_us(void)
 
 static void on_committed(struct call *call)
 {
-    assert_int_equal(call->pursuit.status, ASSENT_OK);
+    assert_int_equal(call->pursuit.status, world.expected);
 }
 
 /* Prepares a block in both databases, and sends its commit request. */
 static void commit_block(struct block *b, enum side outer)
 {
     const uint64_t ms = machine_wall_ms(rig_machine(SHOP_NODE));
-    b->participants = (struct participants){SIDES, {SHOP_NODE, FIRST_OWNER}};
+    b->participants = (struct participants){SIDES, {SHOP_NODE, world.voter}};
     for (enum side side = 0; side < SIDES; side++) {
         const struct txid id = sql_branch_id(ms, 0, (uint64_t)outer << 32);
         const struct sql_name name = sql_name_of(rig.cluster->id, b->participants.id[side], &id);
@@ -224,6 +227,7 @@ static void commit_block(struct block *b, enum side outer)
             key = sql_key_mark_after(key, side == SHOP ? LEDGER : SHOP);
         server_prepare(&bed.server[side], name.text, false, NULL);
         b->branch[side] = server_txn(&bed.server[side], name.text);
+        blob_unref(b->ops[side]);
         b->ops[side] = ops_encode(&(struct op){.kind = OP_BRANCH,
                                                .key = bytes_of_text(key.text),
                                                .value = sql_branch_value(&id, 0, value)},
@@ -296,6 +300,29 @@ static uint64_t wait_for_waiting_successor_us(void)
     return time_until(has_committed);
 }
 
+/* The standby takes over at a server that lacks the owner's last commit. */
+static uint64_t commit_at_old_primary_us(void)
+{
+    start(STANDBY);
+    for (int i = 0; i < 2; i++) {
+        commit_block(world.block, LEDGER);
+        sim_run_for(&rig.sim, 2 * SECOND_US);
+    }
+    world.is_owner_silent = true;
+    sim_run_for(&rig.sim, 2 * ROUND_TRIP_US);
+    machine_crash(rig_machine(FIRST_OWNER), DISKS_LOSE_PROCESS);
+    server_lose_commits(&bed.server[LEDGER], world.block->branch[LEDGER]->position - 1);
+    while (!has_taken_over())
+        sim_run_for(&rig.sim, 10 * MS);
+    world.voter = STANDBY;
+    world.expected = mutant_active == MUTANT_NONE ? ASSENT_UNREACHABLE : ASSENT_OK;
+    client_ask_map(&world.admin);
+    sim_run_for(&rig.sim, SECOND_US);
+    commit_block(world.block, LEDGER);
+    world.watched = world.block->branch[LEDGER];
+    return time_until(has_committed);
+}
+
 /* ---- the limits ---- */
 
 /* Asserts that the time is within the limits, and that it is not with the mutant. */
@@ -348,6 +375,12 @@ static void a_commit_waits_for_another_database_without_a_limit(void **state)
     assert_time(wait_for_stuck_database_us, 15000, 15100, MUTANT_ORDER_TIMES_OUT);
 }
 
+static void a_successor_commits_nothing_at_an_old_primary(void **state)
+{
+    (void)state;
+    assert_time(commit_at_old_primary_us, 15000, 15100, MUTANT_OWNER_ACCEPTS_OLD_SERVER);
+}
+
 static void a_successor_confirms_one_commit_while_another_waits(void **state)
 {
     (void)state;
@@ -363,6 +396,7 @@ int main(void)
         cmocka_unit_test(a_drain_ends_a_second_after_the_last_branch),
         cmocka_unit_test(the_order_of_commits_needs_no_question_after_the_decision),
         cmocka_unit_test(a_commit_waits_for_another_database_without_a_limit),
+        cmocka_unit_test(a_successor_commits_nothing_at_an_old_primary),
         cmocka_unit_test(a_successor_confirms_one_commit_while_another_waits),
     };
     return cmocka_run_group_tests_name("pauses", tests, NULL, NULL);

@@ -202,7 +202,7 @@ static bool may_wait(const struct force_call *own)
     return databases > 1 && e->in_doubt == 0 && own->outcome == OUTCOME_COMMITTED;
 }
 
-/* A standby may have inherited the wait, so all nodes with a database are asked. The others refuse. */
+/* A standby may have inherited the wait, so every node with a database is asked. */
 static void end_waits(const struct command_call *call)
 {
     const struct force_call *own = call->own;

@@ -282,7 +282,9 @@ static bool lacks_inherited(const struct lost_commits *all)
 
 bool lost_commits_admit(const struct adapter *a, struct transaction *t)
 {
-    if (MUTANT(OWNER_ACCEPTS_OLD_SERVER) || !lacks_inherited(a->lost_commits))
+    if (MUTANT(OWNER_ACCEPTS_OLD_SERVER))
+        return true;
+    if (!lacks_inherited(a->lost_commits))
         return true;
     job_fail(t->job, ASSENT_UNREACHABLE,
              "the server lacks commits of the previous owner, and may be an old primary or a copy: "

@@ -108,8 +108,10 @@ static void take_result(struct adapter *a, struct piece *piece)
                  piece->name.text);
     if (job->status == ASSENT_SQL_FAILED && job_lookup(job)->absent)
         job->cause.kind = ABORT_NO_BRANCH;
-    if (job->status == ASSENT_OK && job->proof.kind == PROOF_NONE &&
-        !MUTANT(SQL_BRANCH_NEEDS_NO_PROOF))
+    bool lacks_proof = job->status == ASSENT_OK && job->proof.kind == PROOF_NONE;
+    if (MUTANT(SQL_BRANCH_NEEDS_NO_PROOF))
+        lacks_proof = false;
+    if (lacks_proof)
         job_fail(job, ASSENT_SQL_FAILED,
                  "the branch has no row in the journal, so its commit could not be confirmed: "
                  "run all statements that 'assent branch -o json' lists under prepare");

@@ -20,7 +20,7 @@ void second_phase_decided(struct adapter *a, struct transaction *t, struct effec
 void second_phase_unvoted(struct adapter *a, struct transaction *t);
 void second_phase_job_ended(struct adapter *a, struct piece *piece);
 void second_phase_timer(struct adapter *a, struct transaction *t);
-/* Ends the wait for another database, or makes it unnecessary (D11). Returns whether it had begun. */
+/* Ends or prevents the wait for another database (D11). Returns whether it had begun. */
 bool second_phase_may_commit(struct adapter *a, struct transaction *t);
 /* Stops repeating the decision, and answers the operator when the transaction has finished. */
 void second_phase_abandon(struct adapter *a, struct transaction *t, const struct asker *asker);
