@@ -437,7 +437,6 @@
     X(OWNER_FORGETS_WARNINGS, "a new owner does not inherit the warnings of its predecessor") \
     X(STANDBY_VOTES, "a standby is asked for votes, and gives them") \
     X(STANDBY_UNVERIFIED, "a standby is fit without having seen the owner's sessions") \
-    X(STANDBY_REPORTS_MIXED, "a former owner reports its successor's commit as a divergence") \
     X(SUCCESSOR_ASKS_ONE, "one coordinator's answer suffices for a rollback") \
     X(SUCCESSOR_SURVEYS_EARLY, "a successor trusts a survey from before it has joined") \
     X(SUCCESSOR_VOTES_EARLY, "a successor votes before it has finished the inherited commits") \
@@ -554,6 +553,7 @@
 
 /* test_successor must find these. */
 #define SUCCESSOR_MUTANT_MAP(X) \
+    X(STANDBY_REPORTS_MIXED, "a former owner reports its successor's commit as a divergence") \
     X(AUDIT_ANSWERS_EARLY, "a new owner confirms a part before it has audited it") \
     X(AUDIT_TRUSTS_BRANCH_ROW, "the row that precedes a branch's commit is taken for that commit") \
     X(AUDIT_KEEPS_ID_ROW, "the row of an id outlives the rollback of its part") \

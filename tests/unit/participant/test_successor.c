@@ -24,6 +24,9 @@ static struct {
     struct client client;
     uint64_t transactions;
     node_id stuck;        /* No commit of this participant reaches its server. */
+    struct job *held;     /* The last of those commits. */
+    uint64_t name_age_ms; /* The names of new branches are this old. */
+    uint64_t divergences; /* The participants have logged this many. */
     int failing_lookups;  /* The server fails this many more lookups. */
     assent_status answer; /* The first final answer of the standby to a read. */
     struct txid txid;     /* This and the next two describe the last transaction. */
@@ -48,7 +51,9 @@ static void answer(void *arg)
 static void submit(struct job *job)
 {
     job->connection = ((const struct process *)backend_arg())->id;
-    if (job->kind != JOB_COMMIT || job->connection != world.stuck)
+    if (job->kind == JOB_COMMIT && job->connection == world.stuck)
+        world.held = job;
+    else
         testbed_after(job->kind == JOB_SCAN && job->connection == STANDBY ? 50 * MS : 0, answer,
                       job);
 }
@@ -61,6 +66,7 @@ static void cut(struct job *job)
 
 static void warn(const char *event, const char *sentence)
 {
+    world.divergences += strcmp(event, "database.diverged") == 0;
     sim_say(&rig.sim, "%s: %s", event, sentence);
 }
 
@@ -124,7 +130,8 @@ static void on_committed(struct call *call)
 static void commit(enum side first, const struct sql_id *id)
 {
     static struct blob *ops[SIDES];
-    const struct txid branch = sql_branch_id(wall_ms(), 0, ++world.transactions << 32);
+    const struct txid branch =
+        sql_branch_id(wall_ms() - world.name_age_ms, 0, ++world.transactions << 32);
     world.txid = txid_make(wall_ms(), 0, world.transactions);
     world.participants.n = 0;
     for (enum side side = first; side < SIDES; side++) {
@@ -374,6 +381,37 @@ static void a_branch_lasts_while_its_block_reports_it(void **state)
     assert_in_range(reported_branch_ms(MUTANT_REPORTED_BRANCH_TIMES_OUT), 2000, 5000);
 }
 
+/* The branch's name is so old that a sweep may delete its row, so its commit has no proof. Returns
+ * the warnings of the former owner, which finds that its successor has committed the branch. */
+static uint64_t warnings_of_former_owner(enum mutant mutant)
+{
+    start(SERVER_MARIADB, mutant);
+    for (int i = 0; i < 3; i++) {
+        sim_run_for(&rig.sim, 70 * SECOND_US);
+        commit(LEDGER, NULL);
+    }
+    sim_run_for(&rig.sim, 5 * SECOND_US);
+    world.name_age_ms = 200000;
+    world.stuck = FIRST_OWNER;
+    commit(LEDGER, NULL);
+    machine_pause(rig_machine(FIRST_OWNER), rig.sim.now_us + 4 * SECOND_US);
+    net_pause(&rig_machine(FIRST_OWNER)->end, true);
+    sim_run_for(&rig.sim, 3900 * MS);
+    assert_int_equal(server_txn(&bed.server[LEDGER], world.name.text)->state, IS_COMMITTED);
+    answer(world.held);
+    net_pause(&rig_machine(FIRST_OWNER)->end, false);
+    sim_run_for(&rig.sim, 2 * SECOND_US);
+    tear_down();
+    return world.divergences;
+}
+
+static void a_former_owner_does_not_report_the_commit_of_its_successor(void **state)
+{
+    (void)state;
+    assert_int_equal(warnings_of_former_owner(MUTANT_NONE), 0);
+    assert_int_equal(warnings_of_former_owner(MUTANT_STANDBY_REPORTS_MIXED), 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -383,6 +421,7 @@ int main(void)
         cmocka_unit_test(an_open_question_is_repeated_although_its_orphan_is_listed),
         cmocka_unit_test(only_a_branch_that_is_long_overdue_gets_a_short_timeout),
         cmocka_unit_test(a_new_owner_warns_of_a_branch_in_the_wrong_database),
+        cmocka_unit_test(a_former_owner_does_not_report_the_commit_of_its_successor),
         cmocka_unit_test(a_branch_lasts_while_its_block_reports_it),
     };
     return cmocka_run_group_tests_name("successor", tests, NULL, NULL);
