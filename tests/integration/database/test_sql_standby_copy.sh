@@ -38,8 +38,9 @@ ok 'the standby takes over, and inherits that commit' is_witnessed
 stop ledger
 lead_to ledgerb
 ok 'at the copy, it reports the missing commit' eventually warns 'ledger-2: it refuses transactions'
-pays
-like '... and commits nothing' "$reason $said $(ledgerb_root "SELECT balance FROM account WHERE name = 'alice'")" '^UNREACHABLE .*old primary' ' 1001$'
+is_refused() { pays || [[ $said = *'old primary'* ]]; }
+eventually is_refused
+is '... and commits nothing' "$reason $(ledgerb_root "SELECT balance FROM account WHERE name = 'alice'")" 'UNREACHABLE 1001'
 lead_to ledger
 ok 'at the right server, it commits again' eventually pays
 mends() { "$ASSENT" mended ledger-2 "$("$ASSENT" status | sed -n 's/.*then run: assent mended ledger-2 //p')"; }
