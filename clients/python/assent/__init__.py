@@ -10,13 +10,13 @@ if sys.version_info < (3, 15):
     raise ImportError("assent needs Python 3.15 or later; install it, and create your virtual environment with it")
 
 from .aio import AsyncAtomic, AsyncClient, AsyncTransaction
-from .aio_snapshot import AsyncSnapshot
-from .atomic import Atomic
+from .block.aio_snapshot import AsyncSnapshot
+from .block.atomic import Atomic
 from .client import Client, Level
 from .errors import Aborted, Error, Mixed, Refused, Unknown
-from .nesting import outside
-from .snapshot import Snapshot
-from .transaction import Transaction
+from .block.nesting import outside
+from .block.snapshot import Snapshot
+from .block.transaction import Transaction
 from .values import Branch, Change, Commit, Data, Entry, Event, Lost, Range, Reply, Result, Rows, SqlValue, Update
 
 __all__ = [

@@ -10,20 +10,20 @@ from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from functools import partial
 from typing import AsyncGenerator, AsyncIterator, Awaitable, Callable, Generator, Mapping, Sequence, TypeVar, cast
 
-from .aio_drivers import AsyncConnection, async_branch_on, uninterrupted
-from .aio_snapshot import AsyncSnapshot, read_at_point
-from .atomic import with_named
-from .background import AsyncBackground
-from .block import WITHIN_SECONDS, Block
-from .blocking import Step
+from .drivers.aio import AsyncConnection, async_branch_on, uninterrupted
+from .block.aio_snapshot import AsyncSnapshot, read_at_point
+from .block.atomic import with_named
+from .block.background import AsyncBackground
+from .block.core import WITHIN_SECONDS, Block
+from .drivers.steps import Step
 from .client import Client, Level
-from .drivers import OpenBranch
+from .drivers.branch import OpenBranch
 from .errors import Aborted
-from .nesting import block_to_join
-from .retry import Retries
-from .threads import Threads
-from .transaction import Operations
-from .transport import back_off
+from .block.nesting import block_to_join
+from .block.retry import Retries
+from .transport.threads import Threads
+from .block.transaction import Operations
+from .transport.http import back_off
 from .values import Branch, Commit, Data, Entry, Json, Update, change_of, entry_of
 
 T = TypeVar("T")

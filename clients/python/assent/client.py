@@ -8,19 +8,19 @@ from contextlib import AbstractContextManager
 from typing import Callable, Generator, Iterator, Literal, Mapping, Sequence, TypeVar
 from urllib.parse import quote
 
-from .atomic import BlockManager, completed, run_atomically, with_named
-from .block import WITHIN_SECONDS
-from .drivers import Connection
+from .block.atomic import BlockManager, completed, run_atomically, with_named
+from .block.core import WITHIN_SECONDS
+from .drivers.branch import Connection
 from .errors import Aborted
-from .names import Names, branch_of
-from .retry import Budget, Retries, current_attempt
-from .sessions import keep_mysqlclient_arguments
-from .snapshot import Snapshot, read_at_point
-from .threads import Threads
-from .transaction import Transaction
-from .transport import Transport, attempts
+from .transport.names import Names, branch_of
+from .block.retry import Budget, Retries, current_attempt
+from .drivers.sessions import keep_mysqlclient_arguments
+from .block.snapshot import Snapshot, read_at_point
+from .transport.threads import Threads
+from .block.transaction import Transaction
+from .transport.http import Transport, attempts
 from .values import Branch, Commit, Data, Entry, Update, change_of, commit_of, entry_of
-from .watchdog import Watch, Watchdog, check_time_limit
+from .block.watchdog import Watch, Watchdog, check_time_limit
 
 Level = Literal["strong", "snapshot", "session", "bounded", "eventual"]
 T = TypeVar("T")

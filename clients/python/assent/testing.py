@@ -10,7 +10,7 @@ import tempfile
 from contextlib import ExitStack, closing, contextmanager
 from typing import Callable, Iterator, Mapping
 
-from .transport import Transport
+from .transport.http import Transport
 
 __all__ = ["forget_ids", "sandbox"]
 

@@ -9,13 +9,13 @@ from typing import TYPE_CHECKING, Any, Callable, cast
 from django.core.exceptions import ImproperlyConfigured
 from django.db import Error
 
-from .. import marks, postgresql, xa
-from ..blocking import run
-from ..drivers import UNNAMED, Connection, OpenBranch, driver_connection
+from ..drivers import marks, postgresql, xa
+from ..drivers.steps import run
+from ..drivers.branch import UNNAMED, Connection, OpenBranch, driver_connection
 from ..errors import Mixed
-from ..guard import Guard
-from ..names import Name
-from ..psycopg_branches import psycopg_branch_on
+from ..drivers.guard import Guard
+from ..transport.names import Name
+from ..drivers.psycopg import psycopg_branch_on
 from . import shortcut
 from .checks import check_driver
 from .config import config

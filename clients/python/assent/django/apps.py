@@ -6,7 +6,7 @@ from django.apps import AppConfig
 from django.db.backends.base.base import BaseDatabaseWrapper
 from django.db.backends.signals import connection_created
 
-from ..guard import screen_cursors
+from ..drivers.guard import screen_cursors
 from . import internal, nesting
 from .checks import check_django, check_hooks
 from .config import config

@@ -7,12 +7,12 @@ from typing import Any, Collection, Iterable, Iterator, Mapping, TypeVar, cast
 
 from django.db import Error, connections, transaction
 
-from ..atomic import Atomic, block_manager
-from ..block import WITHIN_SECONDS
+from ..block.atomic import Atomic, block_manager
+from ..block.core import WITHIN_SECONDS
 from ..client import Client
-from ..drivers import OpenBranch
-from ..nesting import current_scope, refuse_id
-from ..rehearsal import Rehearsal
+from ..drivers.branch import OpenBranch
+from ..block.nesting import current_scope, refuse_id
+from ..block.rehearsal import Rehearsal
 from .checks import check_django
 from .config import named_aliases
 from .errors import advice_for_tests, django_errors, marked_for_rollback, translated

@@ -9,8 +9,8 @@ import django
 from django.core.exceptions import ImproperlyConfigured
 from django.db import transaction
 
-from ..drivers import Connection
-from ..guard import Guard
+from ..drivers.branch import Connection
+from ..drivers.guard import Guard
 from . import internal
 from .config import config
 from .stand_in import EndStandIn

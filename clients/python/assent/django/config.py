@@ -7,7 +7,7 @@ from typing import NamedTuple
 from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured
 
-from ..block import WITHIN_SECONDS
+from ..block.core import WITHIN_SECONDS
 from ..client import Client
 
 CLIENT_KEYS = ("TOKEN", "TIMEOUT", "TLS", "ID_PREFIX", "ONE_PHASE", "COMBINE", "TIME_LIMIT")

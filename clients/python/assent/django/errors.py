@@ -7,7 +7,7 @@ from typing import Any, Iterable, Iterator
 from django.db import Error, OperationalError
 
 from ..errors import Aborted, Refused
-from ..transport import Transport
+from ..transport.http import Transport
 from .wrappers import is_test_database
 
 ADVICE = ('Test databases need a cluster of their own: set TEST_RUNNER = "assent.django.testing.Runner", '

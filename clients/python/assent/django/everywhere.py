@@ -5,7 +5,7 @@ from typing import Any, Iterator
 
 from django.db import connections, transaction
 
-from ..nesting import current_scope
+from ..block.nesting import current_scope
 from .aliases import Alias
 from .config import config
 from .group import Group

@@ -9,14 +9,14 @@ import time
 from functools import partial
 from typing import Any, cast
 
-from ..atomic import Atomic
-from ..blocking import run
-from ..drivers import report_mixed
+from ..block.atomic import Atomic
+from ..drivers.steps import run
+from ..drivers.branch import report_mixed
 from ..errors import Aborted, Refused
-from ..nesting import current_scope
-from ..rehearsal import Rehearsal
-from ..retry import note_begin
-from ..watchdog import Watch
+from ..block.nesting import current_scope
+from ..block.rehearsal import Rehearsal
+from ..block.retry import note_begin
+from ..block.watchdog import Watch
 from .aliases import Alias
 from .config import config
 from .errors import advice_for_tests, django_errors, marked_for_rollback, operational, translated

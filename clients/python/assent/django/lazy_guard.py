@@ -5,11 +5,11 @@ from functools import partial
 from importlib import import_module
 from typing import Any, Callable
 
-from ..drivers import Connection, transaction_ended
+from ..drivers.branch import Connection, transaction_ended
 from ..errors import Mixed
-from ..guard import Guard, screen_cursors, transaction_end_in
-from ..postgresql import FAILED, IDLE, IN_TRANSACTION
-from ..psycopg_branches import begin_of, without_own_begin
+from ..drivers.guard import Guard, screen_cursors, transaction_end_in
+from ..drivers.postgresql import FAILED, IDLE, IN_TRANSACTION
+from ..drivers.psycopg import begin_of, without_own_begin
 
 COMMITS = ("COMMIT", "END", "commit()", "autocommit")
 

@@ -8,8 +8,8 @@ import re
 from contextlib import closing
 from typing import Any, Callable, Iterator, Mapping, Sequence
 
-from ..drivers import Connection
-from ..guard import OPENING, Guard, end_of
+from ..drivers.branch import Connection
+from ..drivers.guard import OPENING, Guard, end_of
 
 PLACEHOLDER = re.compile(r"%(?:%|(?:\((\w+)\))?[sbt])")
 CHANGE = re.compile(r"(?:^|;|\b(?:begin|then|else|loop)\b)\s*(?:re)?set\s+(?:(local)\s+|session\s+(?!authorization))?"

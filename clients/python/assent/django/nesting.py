@@ -12,8 +12,8 @@ from django.conf import settings
 from django.db import DEFAULT_DB_ALIAS, connections
 from django.db.transaction import Atomic as DjangoAtomic
 
-from ..atomic import Atomic, completed, refuse_deferred_body
-from ..nesting import current_scope
+from ..block.atomic import Atomic, completed, refuse_deferred_body
+from ..block.nesting import current_scope
 from .aliases import Alias, new_alias
 from .config import config
 from .group import Group

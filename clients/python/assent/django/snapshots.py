@@ -10,8 +10,8 @@ from django.db import connections
 from django.db.backends.signals import connection_created
 
 from ..client import Client
-from ..points import is_read, open_points, outside_snapshot, scopes, server_checks
-from ..snapshot import Snapshot
+from ..block.points import is_read, open_points, outside_snapshot, scopes, server_checks
+from ..block.snapshot import Snapshot
 from .block import Blocks
 from .config import config, named_aliases
 from .wrappers import Wrapper, in_test_case

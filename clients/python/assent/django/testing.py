@@ -13,7 +13,7 @@ from django.db import connections
 from django.test.runner import DiscoverRunner, ParallelTestSuite
 
 from ..testing import Sandbox, redirected
-from ..transport import Transport
+from ..transport.http import Transport
 from .config import named_aliases
 from .used_ids import forget_at_flush
 from .wrappers import Wrapper, is_stand_in, is_test_database

@@ -8,7 +8,7 @@ from typing import Any
 from django.db import Error
 from django.db.backends.base.base import BaseDatabaseWrapper
 
-from ..sessions import execute_and_close
+from ..drivers.sessions import execute_and_close
 
 Wrapper = Any
 """An element of django.db.connections."""

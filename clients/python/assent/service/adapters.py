@@ -4,7 +4,7 @@ from functools import partial
 from http import HTTPStatus
 from typing import Any, Awaitable, Callable, Mapping, MutableMapping
 
-from ..threads import Threads
+from ..transport.threads import Threads
 from .calls import MAX_BODY_BYTES
 from .core import Service
 

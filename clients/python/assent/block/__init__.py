@@ -1,0 +1,1 @@
+"""Atomic blocks, their retries and snapshots. This folder knows nothing about frameworks."""

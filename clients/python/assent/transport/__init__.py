@@ -1,0 +1,1 @@
+"""Requests to the gateways. This folder knows nothing about blocks or drivers."""
