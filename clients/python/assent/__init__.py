@@ -12,7 +12,8 @@ if sys.version_info < (3, 15):
 from .aio import AsyncAtomic, AsyncClient, AsyncTransaction
 from .block.aio_snapshot import AsyncSnapshot
 from .block.atomic import Atomic
-from .client import Client, Level
+from .block.base import Level
+from .client import Client
 from .errors import Aborted, Error, Mixed, Refused, Unknown
 from .block.nesting import outside
 from .block.snapshot import Snapshot

@@ -14,12 +14,12 @@ from .drivers.aio import AsyncConnection, async_branch_on, uninterrupted
 from .block.aio_snapshot import AsyncSnapshot, read_at_point
 from .block.atomic import with_named
 from .block.background import AsyncBackground
-from .block.core import WITHIN_SECONDS, Block
+from .block.core import WITHIN_SECONDS, Block, block_to_join
 from .drivers.steps import Step
-from .client import Client, Level
+from .block.base import Level
+from .client import Client
 from .drivers.branch import OpenBranch
 from .errors import Aborted
-from .block.nesting import block_to_join
 from .block.retry import Retries
 from .transport.threads import Threads
 from .block.transaction import Operations
@@ -46,6 +46,7 @@ class AsyncTransaction(Operations):
 
     async def commit(self, id: str | None = None) -> Commit:
         """If the task is cancelled, the transaction may still commit. AsyncClient.cancel() with its id settles that."""
+        self._check_alone()
         self.id = self.id if id is None else id
         return await self._async_client._call(partial(self._commit, self._body()))
 
@@ -81,7 +82,7 @@ class AsyncClient:
 
     def __init__(self, url: str | Sequence[str] = "http://127.0.0.1:7080", *, token: str | None = None,
                  timeout: float = 30, tls: ssl.SSLContext | None = None, id_prefix: str = "",
-                 concurrency: int = 64, one_phase: bool = False, combine: bool | None = None,
+                 concurrency: int = 64, one_phase: bool = True, combine: bool | None = None,
                  time_limit: float | None = None) -> None:
         self._blocking = Client(url, token=token, timeout=timeout, tls=tls, id_prefix=id_prefix, one_phase=one_phase,
                                 combine=combine, time_limit=time_limit)
@@ -146,7 +147,7 @@ class AsyncClient:
             await txn._prepare_all()
             await txn._decide()
         except BaseException as error:
-            await txn._roll_back(*txn._branches)
+            await txn._roll_back()
             txn._watch.explain(error)
             raise
 

@@ -1,64 +1,35 @@
 """The client: reads, watches, and where transactions begin."""
 
 import inspect
-import os
-import ssl
 import time
 from contextlib import AbstractContextManager
-from typing import Callable, Generator, Iterator, Literal, Mapping, Sequence, TypeVar
-from urllib.parse import quote
+from typing import Callable, Generator, Mapping, TypeVar
 
 from .block.atomic import BlockManager, completed, run_atomically, with_named
+from .block.base import BaseClient
 from .block.core import WITHIN_SECONDS
+from .block.retry import Retries
+from .block.snapshot import Snapshot, read_at_point
+from .block.transaction import Transaction
 from .drivers.branch import Connection
 from .errors import Aborted
-from .transport.names import Names, branch_of
-from .block.retry import Budget, Retries, current_attempt
-from .drivers.sessions import keep_mysqlclient_arguments
-from .block.snapshot import Snapshot, read_at_point
-from .transport.threads import Threads
-from .block.transaction import Transaction
-from .transport.http import Transport, attempts
-from .values import Branch, Commit, Data, Entry, Update, change_of, commit_of, entry_of
-from .block.watchdog import Watch, Watchdog, check_time_limit
+from .transport.http import attempts
+from .transport.names import branch_of
+from .values import Branch, Commit, Data, Update, change_of, commit_of
 
-Level = Literal["strong", "snapshot", "session", "bounded", "eventual"]
 T = TypeVar("T")
 Yielded = TypeVar("Yielded")
 
 
-class Client:
+class Client(BaseClient):
     """For any number of threads. Calls go from gateway to gateway until one answers.
 
     url: http://HOST:PORT[/PATH], https://HOST:PORT[/PATH] or unix:PATH, or several of them.
     timeout: seconds until a call raises Unknown; one attempt gets a third of it.
     id_prefix: begins the ids that the client chooses, and so places their receipts.
-    one_phase: a block that writes to at most one database, and has no operations or id, commits there directly.
+    one_phase: unless it is false, a block that writes to at most one database, and has no operations or id, commits there.
     time_limit: seconds after which a block is interrupted and rolled back, unless it has requested its commit.
     """
-
-    def __init__(self, url: str | Sequence[str] = "http://127.0.0.1:7080", *, token: str | None = None,
-                 timeout: float = 30, tls: ssl.SSLContext | None = None, id_prefix: str = "",
-                 one_phase: bool = False, combine: bool | None = None, time_limit: float | None = None) -> None:
-        self._time_limit = check_time_limit(time_limit)
-        self._watchdogs: dict[int, Watchdog] = {}  # A forked process has none of its parent's threads.
-        self._budget = Budget()
-        keep_mysqlclient_arguments()
-        self._one_phase = one_phase
-        self._transport = Transport([url] if isinstance(url, str) else url, token, timeout, tls)
-        if combine is not None:
-            self._transport.headers["Prefer"] = "assent-combine=true" if combine else "assent-combine=false"
-        self._id_prefix = id_prefix
-        self._names = Names(self._transport)
-        self._threads = Threads()  # Only callers with asyncio use them.
-
-    def _new_watch(self, time_limit: float | None = None, began: float | None = None) -> Watch:
-        pid = os.getpid()
-        watchdog = self._watchdogs.get(pid) or self._watchdogs.setdefault(pid, Watchdog(self._transport))
-        watch = Watch(watchdog, check_time_limit(time_limit) or self._time_limit, began)
-        if (attempt := current_attempt()) is not None:
-            watch.first_began = attempt.first_began
-        return watch
 
     def close(self) -> None:
         """Closes the connections that are kept for later calls."""
@@ -100,7 +71,7 @@ class Client:
         before its commit request, the participants roll back its branches `within` seconds after they were prepared.
         An `id` that has already committed raises Refused with the reason ID_REUSED, and the block is skipped.
         `time_limit` replaces that of the client. Inside another block, this one joins it if they share a connection, or
-        with `join`.
+        with `join`. Otherwise it is refused.
         """
         given, join = with_named(connections, named, join)
         return run_atomically(self, given, id, within, time_limit, join)
@@ -150,20 +121,6 @@ class Client:
         The branch is rolled back unless a commit includes it `within` so many seconds after it is prepared.
         """
         return branch_of(self._names.ask(database, within, for_block=False))
-
-    def get(self, key: Data, *, level: Level | None = None, bound: str | None = None, session: str | None = None,
-            timestamp: int | None = None, at: str | None = None) -> Entry | None:
-        """Strong by default. `bound` is a time such as "500ms"; `session` and `timestamp` come from a Commit."""
-        [answer] = self._transport.pages(key=key, level=level, bound=bound, session=session, timestamp=timestamp, at=at)
-        return entry_of(answer) if answer["found"] else None
-
-    def scan(self, prefix: Data | None = None, *, start: Data | None = None, end: Data | None = None,
-             descending: bool = False, level: Level | None = None, bound: str | None = None,
-             session: str | None = None, timestamp: int | None = None, at: str | None = None) -> Iterator[Entry]:
-        """All of a range, fetched page by page. Only at level snapshot are the pages of one moment."""
-        for page in self._transport.pages(prefix=prefix, start=start, end=end, descending=str(descending).lower(),
-                                          level=level, bound=bound, session=session, timestamp=timestamp, at=at):
-            yield from map(entry_of, page["entries"])
 
     def watch(self, prefix: Data | None = None, *, key: Data | None = None, start: Data | None = None,
               end: Data | None = None, since: int | None = None) -> Generator[Update, None, None]:

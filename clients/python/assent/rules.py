@@ -2,6 +2,38 @@
 
 import re
 
+# For each state of a block, the states that can follow it. The last four are the answers.
+BLOCK_STATES = {
+    "open": ["ending", "failed", "mixed"],
+    "ending": ["preparing", "requested", "committed", "failed", "mixed"],
+    "preparing": ["requested", "failed", "mixed"],
+    "requested": ["committed", "failed", "mixed", "unknown"],
+    "committed": ["mixed"],
+    "failed": ["mixed"],
+    "mixed": [],
+    "unknown": ["committed", "failed", "mixed"],
+}
+
+# A statement that starts like this does not enter its database, unless it matches the rule for locking words.
+READING_START = re.compile(
+    "^[\\s(]*((--[^\\n]*\\n|#[^\\n]*\\n|/\\*[^*]*\\*+([^*/][^*]*\\*+)*/)[\\s(]*)*(SELECT|WITH|"
+    "VALUES|TABLE|SHOW|SET|RESET|USE|SAVEPOINT|RELEASE|ROLLBACK|NOTIFY|LISTEN|DECLARE"
+    "|FETCH|CLOSE)\\b", re.I)
+
+# A statement with a locking clause, a function that is named after a lock, or an inner write enters its database.
+LOCKING_WORDS = re.compile(
+    "\\bFOR\\s+(NO\\s+KEY\\s+|KEY\\s+)?(UPDATE|SHARE)\\b|\\bLOCK\\s+IN\\s+SHARE\\s+MODE\\b|(\\b|_"
+    ")lock\\w{0,40}\\s*\\(|[();]\\s*(INSERT|REPLACE|UPDATE|DELETE|MERGE|LOCK|CALL|DO)\\s", re.I)
+
+# The last group is the name of the savepoint, without its quotes.
+SET_SAVEPOINT = re.compile(
+    "(^|;|\\*/|\\n)[ \\t]*SAVEPOINT\\s+[\\x22\\x60]?([^\\s;\\x22\\x60]+)", re.I)
+
+# The last group is the name of the savepoint to which the statement rolls back, without its quotes.
+UNDO_SAVEPOINT = re.compile(
+    "(^|;|\\*/|\\n)[ \\t]*ROLLBACK\\s+((WORK|TRANSACTION)\\s+)?TO\\s+(SAVEPOINT\\s+)?[\\x22\\x"
+    "60]?([^\\s;\\x22\\x60]+)", re.I)
+
 # The gateway gives this suffix to the later attempts of an id, so an application's own id must not have it.
 ATTEMPT_SUFFIX = re.compile(
     "~attempt-[0-9]+$", re.I)
@@ -20,16 +52,6 @@ CONFLICT_NUMBERS = [1020, 1205, 1213, 1613, 1614, 3572]
 # MariaDB or MySQL is shutting down, or has ended the connection.
 LOSS_NUMBERS = [1053, 1927, 4031]
 
-# COMMIT evaluates a cursor WITH HOLD, and therefore fails. The declaration takes the snapshot.
-FORBID_COMMIT = (
-    "DECLARE assent_block CURSOR WITH HOLD FOR SELECT pg_catalog.current_setting('COMMIT is not allowed "
-    "inside an atomic block')")
-
-# It returns a row if the transaction has one snapshot for all statements.
-IS_ABOVE_READ_COMMITTED = (
-    "SELECT 1 WHERE pg_catalog.current_setting('transaction_isolation') IN ('repeatable read', "
-    "'serializable')")
-
 # It returns a row if the process id that a connection has announced is the server's, and not a pooler's.
 IS_OWN_PROCESS = (
     "SELECT 1 WHERE pg_catalog.pg_backend_pid() = %s")
@@ -44,10 +66,6 @@ HAS_ONLY_READ = (
     "pg_catalog.pg_foreign_table) AND EXISTS (SELECT FROM pg_catalog.pg_locks JOIN "
     "pg_catalog.pg_foreign_table ON ftrelid = relation WHERE pid = pg_catalog.pg_backend_pid() AND mode "
     "<> 'AccessShareLock'))")
-
-# It matches the command tag of a statement that has written.
-CHANGED_ROWS = re.compile(
-    "^(INSERT 0|UPDATE|DELETE|MERGE) [1-9]", re.I)
 
 # It returns a row if the branch is prepared. Otherwise the server would log a rollback as an error.
 IS_PREPARED = (
@@ -81,6 +99,45 @@ WRITING_STATEMENT = re.compile(
 # The user lock proves that a session is this block's, also after a restart or a failover of the server.
 TAKE_MARK = (
     "DO GET_LOCK('assent-block-%s', 0)")
+
+# A session with a user lock loses deadlocks of metadata locks, so the mark ends with the branch.
+RELEASE_MARK = (
+    "DO RELEASE_LOCK('assent-block-%s')")
+
+# Below SERIALIZABLE, MariaDB frees the locks of such a statement when it prepares the branch.
+SHARED_READ = re.compile(
+    "\\bLOCK\\s+IN\\s+SHARE\\s+MODE\\b", re.I)
+
+# At REPEATABLE READ, such a statement also locks gaps unless it names its rows, and MariaDB's prepare frees those.
+EXCLUSIVE_READ = re.compile(
+    "\\bFOR\\s+UPDATE\\b", re.I)
+
+# An exclusive read with these words does not rely on its gaps.
+SKIPPING_READ = re.compile(
+    "\\bSKIP\\s+LOCKED\\b", re.I)
+
+# An exclusive read with these words locks gaps, as does one that finds no row.
+RANGE_READ = re.compile(
+    "\\b(COUNT|SUM|MIN|MAX|AVG|EXISTS)\\s*\\(|\\b(BETWEEN|LIKE)\\b|\\bWHERE[\\s(]+[\\w.\\x22\\x"
+    "60]+\\s*[<>]", re.I)
+
+# An exclusive read without these words locks gaps if it finds several rows.
+LISTING_READ = re.compile(
+    "\\bIN\\s*\\(|\\bOR\\b", re.I)
+
+# Its first column is the session's level in MariaDB. MySQL skips the comment, and keeps its locks at every level.
+SESSION_ISOLATION = (
+    "SELECT /*M! @@tx_isolation, */ 'SERIALIZABLE'")
+
+# It precedes XA START in an attempt that follows a refusal for a lock that the prepare would free.
+KEEP_LOCKS = (
+    "SET TRANSACTION ISOLATION LEVEL SERIALIZABLE")
+
+# It is the message of the reason LOCK_NOT_KEPT, and takes the database.
+LOCK_ADVICE = (
+    "%s: MariaDB would free this block's lock on a shared row, a missing row or a range before the "
+    "commit; use the retry function, which repeats the block at SERIALIZABLE, or lock an existing row by "
+    "its key with FOR UPDATE")
 
 # It takes QUERY or CONNECTION, and a mark. It fails unless a session of this server holds that mark.
 KILL_MARKED = (

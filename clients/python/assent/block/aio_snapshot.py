@@ -4,18 +4,17 @@ import asyncio
 import time
 from contextlib import AsyncExitStack, asynccontextmanager
 from functools import partial
-from typing import TYPE_CHECKING, AsyncIterator, Mapping
+from typing import Any, AsyncIterator, Mapping
 
 from ..drivers.aio import AsyncConnection, async_branch_on, uninterrupted
-from ..drivers.branch import UNNAMED
 from .points import at_point
-from ..drivers.postgresql import SHOW_ISOLATION, PostgresqlBranch
+from ..drivers.postgresql import PostgresqlBranch
 from .snapshot import MARK, VERIFY, begin_point, end_point, ended_early, statements_for, wrong_server
 from ..transport.http import back_off
 from ..values import Data, Entry
 
-if TYPE_CHECKING:
-    from ..aio import AsyncClient
+AsyncClient = Any
+"""The class of this name, which depends on this module."""
 
 
 class AsyncSnapshot:
@@ -25,22 +24,23 @@ class AsyncSnapshot:
         self._client, self.timestamp = client, timestamp
 
     async def get(self, key: Data) -> Entry | None:
-        return await self._client.get(key, timestamp=self.timestamp)
+        entry: Entry | None = await self._client.get(key, timestamp=self.timestamp)
+        return entry
 
     def scan(self, prefix: Data | None = None, *, start: Data | None = None, end: Data | None = None,
              descending: bool = False) -> AsyncIterator[Entry]:
-        return self._client.scan(prefix, start=start, end=end, descending=descending, timestamp=self.timestamp)
+        entries: AsyncIterator[Entry] = self._client.scan(prefix, start=start, end=end, descending=descending,
+                                                          timestamp=self.timestamp)
+        return entries
 
 
-async def enter(database: str, connection: AsyncConnection, cleanup: AsyncExitStack) -> PostgresqlBranch:
+async def enter(reader: PostgresqlBranch, cleanup: AsyncExitStack) -> PostgresqlBranch:
     """Begins a transaction, which has no snapshot yet."""
-    reader = async_branch_on(database, connection, UNNAMED)
     reader.check()
     reader.begun = True
     cleanup.push_async_callback(lambda: uninterrupted(reader.roll_back()))
-    await uninterrupted(reader.enter(is_above=True))
-    await uninterrupted(reader.execute(SHOW_ISOLATION))  # Psycopg sends BEGIN now, and not while commits pause.
-    reader.watch()
+    await uninterrupted(reader.enter())
+    await uninterrupted(reader.execute("SHOW transaction_isolation"))  # This sends BEGIN now, and not while commits pause.
     return reader
 
 
@@ -52,7 +52,8 @@ async def read_at_point(client: AsyncClient, connections: Mapping[str, AsyncConn
     end = time.monotonic() + transport.timeout
     for pause in back_off():
         async with AsyncExitStack() as cleanup:
-            readers = [await enter(database, connection, cleanup) for database, connection in connections.items()]
+            readers = [await enter(async_branch_on(database, connection, client._blocking._names, 0), cleanup)
+                       for database, connection in connections.items()]
             point = await client._call(partial(begin_point, transport, connections, limit))
             try:
                 for reader in readers:
@@ -63,8 +64,9 @@ async def read_at_point(client: AsyncClient, connections: Mapping[str, AsyncConn
             if error is None:
                 for reader in readers:
                     check = point["databases"][reader.database]["check"]
-                    if await uninterrupted(reader.ask(f"SELECT EXISTS ({check})::text")) != "true":
+                    if not await uninterrupted(reader.execute(check)):
                         raise wrong_server(reader.database)
+                    reader.watch()
                 with at_point(point, {database: [connection] for database, connection in connections.items()}):
                     yield AsyncSnapshot(client, int(point["timestamp"]))
                 for reader in readers:

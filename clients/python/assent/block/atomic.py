@@ -3,16 +3,13 @@
 import inspect
 from contextlib import contextmanager
 from functools import wraps
-from typing import TYPE_CHECKING, Any, Callable, Iterator, Mapping, ParamSpec, TypeVar, cast
+from typing import Any, Callable, Iterator, Mapping, ParamSpec, TypeVar, cast
 
-from .core import Block
+from .core import Block, block_to_join
 from ..drivers.steps import run
 from ..drivers.branch import Connection
-from .nesting import block_to_join
 from .transaction import Transaction
-
-if TYPE_CHECKING:
-    from ..client import Client
+from .base import BaseClient
 
 DEFERRED_BODY = ("atomic() cannot decorate an async function or a generator, whose body would run after the commit; "
                  "move the work into an ordinary function")
@@ -76,7 +73,7 @@ def block_manager(steps: Callable[P, Iterator[Atomic]]) -> Callable[P, BlockMana
 
 
 @block_manager
-def run_atomically(client: Client, connections: Mapping[str, Connection], id: str | None,
+def run_atomically(client: BaseClient, connections: Mapping[str, Connection], id: str | None,
                    within: float, time_limit: float | None, join: bool) -> Iterator[Atomic]:
     """Implements Client.atomic()."""
     if (outer := block_to_join(list(connections.values()), id, join)) is not None:
@@ -92,6 +89,6 @@ def run_atomically(client: Client, connections: Mapping[str, Connection], id: st
         run(txn._prepare_all())
         run(txn._decide())
     except BaseException as error:
-        run(txn._roll_back(*txn._branches))
+        run(txn._roll_back())
         txn._watch.explain(error)
         raise

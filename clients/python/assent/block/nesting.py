@@ -1,33 +1,23 @@
-"""Which block encloses the running code, and whether another block joins it."""
+"""Which block encloses the running code. Other work joins that block, or is refused."""
 
-import sys
-import traceback
-import warnings
 from contextlib import contextmanager
 from contextvars import ContextVar
-from typing import TYPE_CHECKING, Any, Iterator, NamedTuple
+from typing import Any, Iterator, NamedTuple
 
-from .watchdog import Watch, running
+from ..drivers.lexer import enters, text_of
 
-if TYPE_CHECKING:
-    from .core import Block
-
-INNER_COMMIT = ("a block commits on its own inside another block, so its work stays even if the outer block fails. Let "
-                "it join the outer block, or run it in `with assent.outside():` if that is intended")
-LIBRARIES = "assent", "contextlib", "django", "sqlalchemy"  # The warning names the first caller outside them.
+Enclosing = Any
+"""A block, or a framework's transaction. It has _is_open(), and _fail(), which keeps it from committing."""
 
 
 class Scope(NamedTuple):
-    block: Block | None = None  # The innermost block of atomic(). It may have ended.
-    session: Any = None  # A weak reference to the innermost two-phase transaction of SQLAlchemy.
-    is_outside: bool = False
+    block: Enclosing = None  # It may have ended.
+    apart: object = None  # It identifies the innermost call of outside().
 
 
-scope: ContextVar[Scope | None] = ContextVar("assent_scope", default=None)
-
-
-def current_scope() -> Scope:
-    return scope.get() or Scope()
+scope: ContextVar[Scope] = ContextVar("assent_scope", default=Scope())  # noqa: B039
+open_tests: set[object] = set()
+"""The transactions of this process that a test will roll back."""
 
 
 @contextmanager
@@ -43,45 +33,41 @@ def entered(new: Scope) -> Iterator[None]:
 
 @contextmanager
 def outside() -> Iterator[None]:
-    """Runs code that belongs to no enclosing block. Its blocks commit independently, and need their own connections."""
-    watches = running.get()
-    running.set(())
-    try:
-        with entered(Scope(is_outside=True)):
-            yield
-    finally:
-        running.set(watches)
+    """Runs code that belongs to no enclosing block. Its work commits independently, and needs its own connections."""
+    with entered(Scope(apart=object())):
+        yield
 
 
-def is_inside_block(own: Watch | None = None) -> bool:
-    """Whether a block is running, apart from the one with this watch. A block of Django's own may have no watch."""
-    if any(watch is not own and watch.is_running() for watch in running.get()):
-        return True
-    django = sys.modules.get("assent.django.nesting")
-    group = django.current_group() if django and not current_scope().is_outside else None
-    return group is not None and not group.is_rehearsal and (own is None or group.watch is not own)
+def enclosing() -> Enclosing:
+    block = scope.get().block
+    return block if block is not None and block._is_open() else None
 
 
-def warn_if_inside(own: Watch) -> None:
-    """Call it before the commit, because a filter can turn the warning into an error."""
-    if is_inside_block(own):
-        frames = traceback.walk_stack(sys._getframe())
-        modules = (frame.f_globals.get("__name__", "").partition(".")[0] for frame, _ in frames)
-        level = next((n for n, module in enumerate(modules, 1) if module not in LIBRARIES), 1)
-        warnings.warn(INNER_COMMIT, RuntimeWarning, stacklevel=level)
+def refuse_inside(work: str, remedy: str, own: Enclosing = None) -> None:
+    """Raises RuntimeError if a block other than `own` is running, and fails that block."""
+    if (block := enclosing()) is not None and block is not own:
+        block._fail(error := RuntimeError(f"{work} would commit on its own inside an atomic block; {remedy}, or run it "
+                                          "in `with assent.outside():` if it must stay when the block fails"))
+        raise error
 
 
-def block_to_join(connections: list[object], id: str | None, join: bool) -> Block | None:
-    """Returns the enclosing block if the new one has asked to join it, or shares a connection with it."""
-    outer = current_scope().block
-    if outer is None or not outer._is_open:
-        if join and is_inside_block():
-            raise RuntimeError("the enclosing transaction belongs to a framework, so only its blocks can join it")
-        return None
-    if not join and not any(open.given is each for open in outer._branches for each in connections):
-        return None
-    refuse_id(id)
-    return outer
+def refuse_write(work: str, remedy: str, connection: object, query: object) -> None:
+    """Takes a query on a connection that does not belong to the running block."""
+    if enclosing() is not None and enters(text_of(query, connection), connection):
+        refuse_inside(work, remedy)
+
+
+def check_apart(apart: object) -> None:
+    """Precedes a write in a transaction that has begun with this value in its scope."""
+    if (now := scope.get().apart) is not None and now is not apart:
+        raise RuntimeError("work in assent.outside() cannot write through a connection of the enclosing block, "
+                           "which would roll it back; use another connection, alias or session")
+
+
+def refuse_in_test() -> None:
+    if open_tests:
+        raise RuntimeError("this block would really commit during a test that rolls back; let it join the test's "
+                           "transaction, or use a test that commits (docs/guides/testing.md)")
 
 
 def refuse_id(id: str | None) -> None:

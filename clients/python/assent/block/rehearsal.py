@@ -7,21 +7,16 @@ from .core import already_committed
 
 
 class Rehearsal(Atomic):
-    _has_ended = False
-
     def _begin(self, used_ids: Sequence[set[str]]) -> Self:
         """`used_ids` has a set for each enclosing scope of the test. This block's id goes into the last one."""
         self._used_ids = used_ids
         self._check_commit()
         return self
 
-    def _is_running(self) -> bool:
-        return not self._has_ended
-
-    def _look_up(self, id: str, within: float) -> str:
-        if any(id in each for each in self._used_ids):
-            raise already_committed(id)
-        return id
+    def _look_up(self, within: float) -> str:
+        if any(self._id in each for each in self._used_ids):
+            raise already_committed(self._id)
+        return self._id
 
     def _check_commit(self) -> None:
         """Raises the error with which a commit would now fail."""
@@ -31,6 +26,7 @@ class Rehearsal(Atomic):
 
     def _note_commit(self) -> None:
         self._used_ids[-1].add(self._id)
-        self._has_ended = True
+        self._move("ending")
+        self._move("committed")
         if self._attempt:
             self._attempt.has_committed = True

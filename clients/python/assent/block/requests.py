@@ -56,7 +56,7 @@ class Requests:
     async def finish(self, is_urgent: bool = False) -> None:
         """Takes the connections back. A request that outlasts its branch's timeout loses its connection."""
         for open, task in self.tasks.items():
-            seconds = open.name.within if open.name and not is_urgent else PARTICIPANT_WAIT_SECONDS
+            seconds = open.within if not is_urgent else PARTICIPANT_WAIT_SECONDS
             try:
                 if not task.done():
                     await self.background.wait([task], seconds)
@@ -68,8 +68,6 @@ class Requests:
                     await self.background.wait([task], seconds)
                 open.release_socket()
 
-    def note_abort(self) -> None:
-        """A slow prepare may have caused the abort, so a retry waits for it before the commit request."""
-        for open in self.tasks:
-            if open.prepare_seconds > PARTICIPANT_WAIT_SECONDS:
-                open.distance.note(0)
+    def was_late(self) -> bool:
+        """Whether a slow prepare may have caused the abort."""
+        return any(open.prepare_seconds > PARTICIPANT_WAIT_SECONDS for open in self.tasks)

@@ -4,18 +4,17 @@ import sys
 import time
 from contextlib import contextmanager
 from contextvars import ContextVar
-from typing import TYPE_CHECKING, Any, Iterator
+from typing import Any, Iterator
 
 from .. import rules
-from ..errors import Aborted, Error, Mixed, Refused, Unknown
+from ..errors import Aborted, Error, Refused, Unknown
 from ..drivers.marks import driver_of
-from .nesting import current_scope, is_inside_block
+from .nesting import enclosing, scope
 from ..transport.http import back_off
 from .watchdog import is_database_error, members_of
 
-if TYPE_CHECKING:
-    from .core import Block
-
+Block = Any
+"""The class of this name, which depends on this module."""
 DRIVER_LOSS_NUMBERS = (0, 2002, 2003, 2006, 2013, 2055)  # PyMySQL has 0 for a closed connection.
 MASKING_NUMBERS = (1305, 1399)  # The rollback of a savepoint fails with these after a deadlock.
 
@@ -69,10 +68,10 @@ def is_temporary_in_database(error: BaseException | None) -> bool:
 
 def is_inside_transaction() -> bool:
     django = sys.modules.get("django.db")
-    if django is None or not sys.modules["django.conf"].settings.configured or current_scope().is_outside:
-        return is_inside_block()
+    if django is None or not sys.modules["django.conf"].settings.configured or scope.get().apart:
+        return enclosing() is not None
     wrappers = django.connections.all(initialized_only=True)
-    return is_inside_block() or any(not block._from_testcase for each in wrappers for block in each.atomic_blocks)
+    return bool(enclosing()) or any(not block._from_testcase for each in wrappers for block in each.atomic_blocks)
 
 
 class Attempt:
@@ -85,8 +84,8 @@ class Attempt:
     is_ending = False  # Whether the work has returned.
     has_committed = False  # After any commit, an error may be a hook's, and a repetition would apply work twice.
 
-    def __init__(self, first_began: float) -> None:
-        self.first_began, self.is_outside = first_began, current_scope().is_outside
+    def __init__(self, call: Retries) -> None:
+        self.call, self.first_began, self.apart = call, call.began, scope.get().apart
         self.blocks: list[Block] = []
         self.around: list[Block] = []  # These enclose the work, whereas the work has begun and ended the others.
 
@@ -113,20 +112,6 @@ class Attempt:
         """Whether the block that is committing is the one around the work, and not one of the work or of a hook."""
         return self.is_ending and not self.has_committed
 
-    def explain(self, error: Exception) -> Exception:
-        """ID_REUSED from retry() always means that the id has committed, so it takes another outcome's place."""
-        if not (isinstance(error, Refused) and error.reason == "ID_REUSED" and self.may_settle()
-                and any(block._sent and block._id == error.id for block in self.blocks)):
-            return error
-        failure = error.args[0]
-        if (outcome := failure.get("outcome")) == "committed":
-            return error
-        known = {"aborted": (Aborted, "CONFLICT"), "mixed": (Mixed, "MIXED")}
-        kind, reason = known.get(outcome, (Unknown, "FORGOTTEN"))
-        explained = kind({**failure, "reason": reason})
-        explained.__cause__ = error
-        return explained
-
     def failed_work(self, error: Exception) -> Block | None:
         """Returns the block with a chosen id that the application's or the driver's error has ended for good."""
         if isinstance(error, Error) or self.is_temporary(error):
@@ -139,9 +124,9 @@ class Attempt:
         Raises Refused with ID_REUSED, or Mixed. If the lookup fails, the work's error is still true of this call.
         """
         try:
-            block._look_up(rules.ATTEMPT_SUFFIX.sub("", block._id), block._within)
-        except Refused as refusal:
-            if refusal.reason == "ID_REUSED":
+            block._look_up(block._within)
+        except (Aborted, Refused) as refusal:
+            if refusal.reason in ("ID_REUSED", "ID_TAKEN"):
                 raise refusal from error
 
     def is_temporary(self, error: Exception) -> bool:
@@ -160,7 +145,7 @@ class Attempt:
 def current_attempt() -> Attempt | None:
     """Code in outside() does not belong to the attempt that encloses it."""
     attempt = current.get()
-    return attempt if attempt is not None and attempt.is_outside == current_scope().is_outside else None
+    return attempt if attempt is not None and attempt.apart is scope.get().apart else None
 
 
 def note_begin(block: Block | None = None) -> Attempt | None:
@@ -178,6 +163,9 @@ def note_foreign() -> None:
 class Retries:
     """The attempts of one call. Its timeout counts from the first failure, which may itself take that long."""
 
+    keeps_locks = False  # Whether the branches in MariaDB and MySQL begin at SERIALIZABLE.
+    awaits_prepares = False  # Whether the commit request waits for the prepares of distant databases too.
+
     def __init__(self, budget: Budget, timeout: float) -> None:
         self.budget, self.timeout, self.pauses = budget, timeout, back_off()
         self.end: float | None = None
@@ -186,7 +174,7 @@ class Retries:
 
     @contextmanager
     def attempt(self) -> Iterator[Attempt]:
-        outer, self.current = current_attempt(), Attempt(self.began)
+        outer, self.current = current_attempt(), Attempt(self)
         token = current.set(self.current)
         try:
             yield self.current
@@ -198,7 +186,7 @@ class Retries:
 
     def pause_after(self, error: Exception) -> float:
         """Returns the seconds until the next attempt, or raises the error for the caller."""
-        attempt, now, error = self.current, time.monotonic(), self.current.explain(error)
+        attempt, now = self.current, time.monotonic()
         if self.last and not attempt.is_entered and is_database_error(error) and (same := attempt.connections()) and (
                 list(map(id, same)) == list(map(id, self.last[0].connections()))):
             raise self.last[1]  # The block has no new connection in place of the one that it has lost.

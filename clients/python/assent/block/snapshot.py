@@ -2,7 +2,7 @@
 
 from contextlib import ExitStack, closing, contextmanager, suppress
 from functools import partial
-from typing import TYPE_CHECKING, Any, Callable, Iterable, Iterator, Mapping
+from typing import Any, Callable, Iterable, Iterator, Mapping
 
 from .core import check_blocking
 from ..drivers.branch import (NO_RECONNECTION, Connection, already_in_transaction, driver_connection, is_psycopg,
@@ -13,9 +13,7 @@ from .points import at_point
 from ..drivers.psycopg import check_idle
 from ..transport.http import Transport, attempts, with_query
 from ..values import Data, Entry, Json
-
-if TYPE_CHECKING:
-    from ..client import Client
+from .base import BaseClient
 
 # The second statement succeeds only in the transaction that has run the first.
 MARK, VERIFY = "SAVEPOINT assent_snapshot", "ROLLBACK TO assent_snapshot"
@@ -25,7 +23,7 @@ IN_TRANSACTION = (1568,)  # How the arguments of this error of MariaDB and MySQL
 class Snapshot:
     """Reads keys at the instant that the block's connections show."""
 
-    def __init__(self, client: Client, timestamp: int) -> None:
+    def __init__(self, client: BaseClient, timestamp: int) -> None:
         self._client, self.timestamp = client, timestamp
 
     def get(self, key: Data) -> Entry | None:
@@ -85,7 +83,7 @@ class Reader:
         cleanup.callback(self.roll_back)
         if (steady := steady_connection(given)) is not None:
             cleanup.callback((guard := Guard(database)).release)
-            guard.replace_all(steady, NO_RECONNECTION)
+            guard.replace(steady, NO_RECONNECTION)
 
     def has_rows(self, statement: str) -> bool:
         with closing(self.connection.cursor()) as cursor:
@@ -121,7 +119,7 @@ class Reader:
 
 
 @contextmanager
-def read_at_point(client: Client, connections: Mapping[str, Connection], limit: float | None,
+def read_at_point(client: BaseClient, connections: Mapping[str, Connection], limit: float | None,
                   reader_of: Callable[[str, Connection, ExitStack], Reader] = Reader,
                   wait: Callable[[Callable[[], Any]], Any] = lambda call: call()) -> Iterator[Snapshot]:
     """Implements Client.snapshot(). `wait` makes the calls that wait for the gateway or for the next attempt."""

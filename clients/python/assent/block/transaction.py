@@ -11,6 +11,7 @@ from ..sql import SqlValue, sql_parameter
 from ..transport.tracing import label_preference, trace_headers
 from ..transport.http import Transport, given
 from ..values import Commit, Data, Entry, Json, as_bytes, commit_of, encode, entry_of
+from .nesting import refuse_inside
 
 Self = TypeVar("Self", bound="Operations")
 
@@ -150,6 +151,10 @@ class Operations:
         prefer = ", ".join(filter(None, [usual, *preferences, "assent-generated-id" if is_id_generated else None]))
         return {**self._headers, "Prefer": prefer} if prefer else self._headers
 
+    def _check_alone(self) -> None:
+        if any(op["op"] not in ("get", "scan", "check", "guard") for op in self._ops):
+            refuse_inside("a transaction of keys or statements", "add its operations to the block's transaction")
+
     def _commit(self, body: bytes) -> Commit:
         is_new, self._unsent_id = self.id == self._unsent_id, ""
         label = self._headers.get("Prefer", "")
@@ -184,5 +189,6 @@ class Transaction(Operations):
 
     def commit(self, id: str | None = None) -> Commit:
         """Commits at most once for the id, by default self.id. Raises Aborted, Refused, Unknown or Mixed."""
+        self._check_alone()
         self.id = self.id if id is None else id
         return self._commit(self._body())

@@ -6,11 +6,11 @@ import os
 import threading
 import time
 from contextlib import suppress
-from contextvars import ContextVar
 from typing import Callable, Iterable
 
 from ..drivers.branch import Connection, OpenBranch
 from ..errors import Aborted, Mixed, Refused, Unknown
+from ..drivers.guard import Guard
 from ..drivers.marks import driver_of, unwrapped
 from ..drivers.sessions import Execute, Session, in_background, is_closed, warn_once
 from ..transport.http import Transport, given
@@ -18,9 +18,6 @@ from ..transport.http import Transport, given
 REPORT_AFTER_SECONDS = 1.0
 FAILURE_PAUSE_SECONDS = 1.0
 IDLE_TICKS = 30  # The timer's thread ends after so many seconds without a block.
-
-running: ContextVar[tuple[Watch, ...]] = ContextVar("assent_running", default=())
-"""The blocks of this thread or task. Some of them may have ended."""
 
 
 def check_time_limit(seconds: float | None) -> float | None:
@@ -92,30 +89,23 @@ class Watch:
         self.sessions: dict[int, Session] = {}  # The key is the id() of the driver's connection.
         self.reported: list[Session] = []
         self.victims: list[Session] = []
-        self.is_listed = False  # Whether it is in `running`.
 
     @property
     def is_doomed(self) -> bool:
         return self.is_overdue or self.deadlock is not None
 
-    def is_running(self) -> bool:
-        return any(session.is_open() for session in list(self.sessions.values()))
-
-    def add(self, database: str, connection: Connection, branch: OpenBranch | None = None,
+    def add(self, connection: Connection, guard: Guard, branch: OpenBranch | None = None,
             execute: Execute | None = None) -> None:
         """The block holds the connection until release()."""
         if known := self.sessions.get(id(connection)):
             known.branch = branch or known.branch
             return
         try:
-            session = Session(database, connection, branch, execute)
+            session = Session(connection, guard, branch, execute)
         except Exception as error:
             if not is_closed(driver := unwrapped(connection)):  # Otherwise the driver will report that.
                 warn_once(driver, "can neither enforce a block's time limit nor end its deadlocks", repr(error))
             return
-        if not self.is_listed:
-            self.is_listed = True
-            running.set((*(watch for watch in running.get() if watch.sessions and watch.is_running()), self))
         with self.watchdog.lock:
             self.sessions[id(connection)] = session
             self.watchdog.add(self)

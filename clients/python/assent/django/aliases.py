@@ -1,39 +1,29 @@
 """The transaction of one enlisted alias. It is the database's own until a group needs it as a branch."""
 
-import re
 from abc import ABC, abstractmethod
-from contextlib import closing, suppress
+from contextlib import closing
 from functools import partial
-from typing import TYPE_CHECKING, Any, Callable, cast
+from typing import Any
 
 from django.core.exceptions import ImproperlyConfigured
-from django.db import Error
 
-from ..drivers import marks, postgresql, xa
-from ..drivers.steps import run
-from ..drivers.branch import UNNAMED, Connection, OpenBranch, driver_connection
-from ..errors import Mixed
+from ..drivers import marks, postgresql
+from ..drivers.branch import Connection, OpenBranch, driver_connection
 from ..drivers.guard import Guard
-from ..transport.names import Name
 from ..drivers.psycopg import psycopg_branch_on
+from ..drivers.steps import run
+from ..drivers.xa import XaBranch
+from ..errors import Mixed
 from . import shortcut
-from .checks import check_driver
 from .config import config
 from .lazy_guard import LazyGuard
 from .local_settings import LocalSettings
 from .outermost import Method
 from .wrappers import Wrapper, connect, is_stand_in
 
-if TYPE_CHECKING:
-    from .group import Frame, Group
-
-SET_TRANSACTION = re.compile(rb"\s*SET\s+(?:SESSION\s+)?TRANSACTION\b[^;]*;?\s*", re.I)
-
-
-def sets_transaction(statement: str | bytes) -> bool:
-    """MariaDB and MySQL accept this statement only before a transaction has begun."""
-    text = statement.encode(errors="replace") if isinstance(statement, str) else statement
-    return SET_TRANSACTION.fullmatch(text) is not None
+Frame = Any
+Group = Any
+"""The classes of these names, which depend on this module."""
 
 
 class Alias(ABC):
@@ -41,7 +31,6 @@ class Alias(ABC):
 
     guard: Guard
     has_stand_ins = False  # Whether the tests use SQLite for any alias.
-    join: Callable[[], None] | None = None  # Inside atomic_all(), it precedes each use of the alias.
 
     def __init__(self, wrapper: Wrapper, database: str, groups: list[Group]) -> None:
         self.wrapper, self.database = wrapper, database
@@ -63,15 +52,14 @@ class Alias(ABC):
 
     def begin(self, frame: Frame, enter: Method) -> None:
         wrapper = self.wrapper
-        if wrapper.health_check_enabled:
+        if wrapper.health_check_enabled or wrapper.connection is None:
             connect(wrapper)
         if wrapper.connection is not self.given:
             with wrapper.wrap_database_errors:
                 self.driver = driver_connection(wrapper.connection)
-            self.guard = self.new_guard()
             self.given = wrapper.connection
         self.start(frame, enter)
-        self.group = frame.group
+        self.group, self.guard.on_write = frame.group, frame.group.note_write
 
     def close(self) -> None:
         self.guard.release()
@@ -84,15 +72,10 @@ class Alias(ABC):
         return self.guard.violation is not None
 
     @abstractmethod
-    def new_guard(self) -> Guard:
-        """Returns the guard for all transactions of a new connection."""
-
-    @abstractmethod
     def start(self, frame: Frame, enter: Method) -> None:
         """Enters Django's block, and guards the transaction, which begins with its first statement."""
 
-    @abstractmethod
-    def note_company(self) -> None:
+    def note_company(self) -> None:  # noqa: B027
         """Another alias or a key now depends on the transaction."""
 
     @abstractmethod
@@ -115,10 +98,9 @@ class Alias(ABC):
 class PostgresqlAlias(Alias):
     guard: LazyGuard
 
-    def new_guard(self) -> Guard:
-        return LazyGuard(self.database, self.driver)
-
     def start(self, frame: Frame, enter: Method) -> None:
+        if getattr(self, "guard", None) is None or self.guard.driver is not self.driver:
+            self.guard = LazyGuard(self.database, self.driver)
         if self.driver.autocommit and (question := marks.question(self.database, self.driver)):
             with self.wrapper.wrap_database_errors, closing(self.driver.cursor()) as cursor:
                 cursor.execute(question)
@@ -144,7 +126,7 @@ class PostgresqlAlias(Alias):
     def note_company(self) -> None:
         if self.guard.is_alone:  # A transaction in a single database is left as the application has made it.
             with self.wrapper.wrap_database_errors:
-                self.guard.show_mark(marks.showing(self.database, self.driver))
+                self.guard.show_mark()
         self.guard.is_alone = False
 
     def is_used(self) -> bool:
@@ -164,11 +146,12 @@ class PostgresqlAlias(Alias):
             raise
 
     def roll_back(self) -> Mixed | None:
-        ended = self.guard.outcome_of_rollback()
+        self.guard.release()
+        ended = self.guard.violation if isinstance(self.guard.violation, Mixed) else None
         return (self.branch and run(self.branch.roll_back())) or ended
 
     def adopt(self) -> OpenBranch:
-        branch = psycopg_branch_on(self.database, self.given, UNNAMED)
+        branch = psycopg_branch_on(self.database, self.given, config().client._names, config().within)
         branch.guard, branch.begun = self.guard, True
         return branch
 
@@ -176,97 +159,33 @@ class PostgresqlAlias(Alias):
 class MysqlAlias(Alias):
     """Its three XA statements replace Django's COMMIT and two changes of the autocommit mode."""
 
-    unused, has_compounds = True, False
-    name: Name | None = None  # It is set after XA START.
-
-    def new_guard(self) -> Guard:
-        check_driver(self.wrapper, self.driver)
-        guard = Guard(self.database)
-        self.methods: dict[str, object] = {"query": self.query, "begin": partial(self.query, b"BEGIN"),
-                                           "ping": self.ping, "connect": partial(guard.refuse, "connect()")}
-        return guard
-
     def start(self, frame: Frame, enter: Method) -> None:
-        self.send, self.unused, self.name, self.guard.violation = self.driver.query, True, None, None
-        self.guard.saw_write = False
-        self.guard.replace_all(self.driver, self.methods)
+        settings, attempt = config(), frame.group.attempt
+        self.own = own = XaBranch(self.database, self.given, settings.client._names, settings.within)
+        own.is_lazy, own.keeps_locks = True, attempt is not None and attempt.call.keeps_locks
+        self.guard, own.has_company = own.guard, self.has_company
+        own.open()
         try:
             frame.enter_in_autocommit_mode(enter)
         except BaseException:
             self.roll_back()
             raise
 
-    def start_xa(self, counts_writes: bool = False) -> Name:
-        if self.name is None:
-            names = config().client._names
-            name = names.derive(self.database, config().within)
-            self.has_compounds = names.has_compounds(self.database, config().within)
-            unused, self.unused = self.unused, False  # These statements are not the application's.
-            try:
-                self.writes_before = xa.start(self.driver, name.text, self.has_compounds, counts_writes,
-                                              names.distances[self.database])
-            finally:
-                self.unused = unused
-            self.name = name
-        return self.name
-
-    def ping(self, *_: object, **__: object) -> None:
-        """It must not reconnect."""
-        self.send(b"DO 0")
-
-    def query(self, statement: str | bytes, *arguments: Any, **options: Any) -> Any:
-        """All cursors of both drivers send their statements through this method."""
-        self.guard.saw_write = self.guard.saw_write or xa.is_write(statement)
-        if self.unused and not sets_transaction(statement):
-            self.note_use()
-        return self.send(statement, *arguments, **options)
-
-    def note_company(self) -> None:
-        """The server refuses an early end in any case."""
+    def has_company(self) -> bool:
+        """Counting the writes is slow, and a transaction in a single database must not pay for it."""
+        return self.group is not None and len(self.group.members) > 1 and len(self.group.used()) > 1
 
     def is_used(self) -> bool:
-        return not self.unused
-
-    def note_use(self) -> None:
-        """Counting the writes is slow, and a transaction in a single database must not pay for it."""
-        group, self.unused = self.group, False
-        try:
-            has_company = group is not None and len(group.members) > 1 and len(group.used()) > 1
-            self.start_xa(has_company and config().client._one_phase and not self.guard.saw_write)
-        except BaseException:
-            self.unused = True
-            raise
-        if self.branch is not None:
-            self.branch.unused = False
-        if group is not None and has_company:
-            with suppress(Error, self.wrapper.Database.Error):  # Without the count, the branch is prepared.
-                group.coordinate()
-                if config().client._one_phase:
-                    cast(xa.XaBranch, self.branch).count_writes()
+        return not self.own.unused
 
     def commit(self) -> None:
-        if self.name is None:
-            return
-        self.send(f"XA END '{self.name.text}'".encode())
-        try:
-            self.send(f"XA COMMIT '{self.name.text}' ONE PHASE".encode())
-        except Exception as error:
-            xa.check_rejected(self.database, error)
-            raise
+        run(self.own.commit())
 
     def roll_back(self) -> Mixed | None:
-        self.guard.release()
-        with suppress(Exception):  # A closed connection has no transaction.
-            if self.name is not None:
-                return run((self.branch or self.adopt()).roll_back())
-        return None
+        return run(self.own.roll_back())
 
     def adopt(self) -> OpenBranch:
-        branch = xa.XaBranch(self.database, self.given, self.start_xa(), self.has_compounds)
-        branch.guard = self.guard
-        branch.adopt()
-        branch.unused, branch.writes_before = self.unused, self.writes_before
-        return branch
+        return self.own
 
 
 def new_alias(wrapper: Wrapper, database: str, groups: list[Group]) -> Alias:

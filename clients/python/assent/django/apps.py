@@ -1,12 +1,16 @@
 """The entry of INSTALLED_APPS."""
 
+from functools import partial
 from typing import Any
+from weakref import ref
 
 from django.apps import AppConfig
 from django.db.backends.base.base import BaseDatabaseWrapper
 from django.db.backends.signals import connection_created
 
-from ..drivers.guard import screen_cursors
+from ..drivers.branch import driver_connection
+from ..drivers.screens import screen_drivers, sentries
+from ..block.nesting import enclosing
 from . import internal, nesting
 from .checks import check_django, check_hooks
 from .config import config
@@ -36,18 +40,13 @@ class AssentConfig(AppConfig):
 
 
 def connect(wrapper: Wrapper) -> None:
-    """In psycopg 2, a guard can replace commit() and rollback() only on an instance of a subclass."""
-    given = wrapper.settings_dict  # All threads share it, and parallel tests pickle it.
-    if wrapper.alias in config().databases and wrapper.Database.__name__ == "psycopg2":
-        factory = type("connection", (wrapper.Database.extensions.connection,), {})
-        wrapper.settings_dict = {**given, "OPTIONS": {"connection_factory": factory, **given["OPTIONS"]}}
-    try:
+    """The statements that set a connection up make no alias join."""
+    screen_drivers()
+    with nesting.managing(enclosing()):
         django_connect(wrapper)
-    finally:
-        wrapper.settings_dict = given
 
 
 def note_connection(connection: Wrapper, **_: object) -> None:
     internal.mark_tests()
-    if connection.vendor == "postgresql" and connection.alias in config().databases:
-        screen_cursors(connection.connection)
+    if connection.alias in config().databases and connection.vendor in ("postgresql", "mysql"):
+        sentries[driver_connection(connection.connection)] = partial(nesting.meet, ref(connection))

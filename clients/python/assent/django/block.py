@@ -1,23 +1,24 @@
 """The block that names its client and its aliases itself."""
 
 import os
+import threading
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 from functools import partial
-from typing import Any, Collection, Iterable, Iterator, Mapping, TypeVar, cast
+from typing import Collection, Iterable, Iterator, Mapping, TypeVar, cast
 
 from django.db import Error, connections, transaction
 
 from ..block.atomic import Atomic, block_manager
 from ..block.core import WITHIN_SECONDS
 from ..client import Client
-from ..drivers.branch import OpenBranch
-from ..block.nesting import current_scope, refuse_id
+from ..drivers.steps import run
+from ..block.nesting import enclosing, refuse_id, refuse_inside
 from ..block.rehearsal import Rehearsal
 from .checks import check_django
 from .config import named_aliases
 from .errors import advice_for_tests, django_errors, marked_for_rollback, translated
 from .joint_commit import JointCommit, commit_unobserved
-from .nesting import alias_of, current, current_group, methods
+from .nesting import alias_of, current, current_group, managing, methods
 from .outermost import Method, Outermost, roll_back_together
 from .stand_in import Step
 from .used_ids import used_ids
@@ -32,7 +33,7 @@ def atomic(client: Client, aliases: Mapping[str, str] | None = None, /, *, id: s
            **named: str) -> Iterator[Atomic]:
     """Does what Client.atomic() does, for the database aliases that are given by participant name.
 
-    It is also a decorator. It joins a transaction of Assent that one of its aliases is in. Functions that are
+    It is also a decorator. It joins an enclosing block of Django, and other mapped aliases join it. Functions that are
     registered with on_commit() run after the transaction has committed, when no alias is in an atomic block any more.
     In a TestCase or with test databases in SQLite, the blocks are Django's own, and the operations are not sent.
     """
@@ -48,6 +49,7 @@ def atomic(client: Client, aliases: Mapping[str, str] | None = None, /, *, id: s
                 inner.enter_context(transaction.atomic(using=alias, savepoint=isinstance(outer, Rehearsal)))
             yield outer
         return
+    refuse_inside("a block of other aliases", "map its aliases in the setting ASSENT, so that it can join")
     if is_rehearsed(wrappers.values()):
         rehearsal = Rehearsal(client, id)._begin(used_ids())
         with ExitStack() as savepoints:
@@ -67,14 +69,10 @@ def atomic(client: Client, aliases: Mapping[str, str] | None = None, /, *, id: s
 
     with advice_for_tests(wrappers.values()), Blocks(wrappers, "atomic", branches) as blocks:
         txn = blocks.begin(client.atomic(blocks.drivers(), id=id, within=within, time_limit=time_limit))
-        txn._watch.translate = partial(translated, wrappers.values())
-        for session in txn._watch.sessions.values():
-            session.execute = partial(execute_apart, wrappers[session.database])
-        blocks.enter()
-        with ExitStack() as observers:
-            for branch in txn._branches if len(wrappers) > 1 else ():
-                observers.enter_context(noting_entry(txn, branch, wrappers[branch.database]))
-            yield txn.label(label) if label else txn
+        txn._watch.translate, txn._framework = partial(translated, wrappers.values()), blocks
+        blocks.txn = txn
+        blocks.enter(wrappers.values())
+        yield txn.label(label) if label else txn
         check_unmarked(wrappers.values())
         blocks.commit(decide)
 
@@ -97,14 +95,10 @@ def unmarked(wrappers: Iterable[Wrapper]) -> Iterator[None]:
 
 
 def transaction_to_join(wrappers: Mapping[str, Wrapper]) -> Atomic | None:
-    """Returns the enclosing transaction, if an alias is in it, and if it has or can take all the others."""
-    if not any(map(in_own_block, wrappers.values())):
-        return None
-    outer = current_scope().block
-    if isinstance(outer, Rehearsal) and outer._is_open:
-        return outer
-    given = {open.database: open.given for open in outer._branches} if outer and outer._is_open else {}
-    if all(name in given and given[name] is wrapper.connection for name, wrapper in wrappers.items()):
+    """Returns the enclosing transaction, if it has or can take all the aliases."""
+    outer = enclosing()
+    if isinstance(outer, Rehearsal) or getattr(outer, "_framework", None) and all(
+            outer._framework.join(*each) for each in wrappers.items()):
         return cast(Atomic, outer)
     group = current_group()
     if group is None:
@@ -112,22 +106,6 @@ def transaction_to_join(wrappers: Mapping[str, Wrapper]) -> Atomic | None:
     own = [alias_of(wrapper.alias) for wrapper in wrappers.values()]
     fits = all(alias and (alias in group.members or not in_own_block(alias.wrapper)) for alias in own)
     return current() if fits else None
-
-
-@contextmanager
-def noting_entry(txn: Atomic, branch: OpenBranch, wrapper: Wrapper) -> Iterator[None]:
-    """Django's execute_wrapper() removes the last function, which may be one that a library has added since."""
-    def note(execute: Method, *arguments: Any) -> Any:
-        txn._enter(branch.database)
-        return execute(*arguments)
-
-    branch.guard.before = lambda *_: txn._enter(branch.database)  # In psycopg, it also sees the driver's own cursors.
-    wrapper.execute_wrappers.insert(0, note)
-    try:
-        yield
-    finally:
-        wrapper.execute_wrappers.remove(note)
-        branch.guard.before = None
 
 
 def check_unmarked(wrappers: Iterable[Wrapper]) -> None:
@@ -147,7 +125,10 @@ class Entry(Outermost):
 class Blocks:
     """Django's outermost blocks for the transactions that `work` holds. They roll back unless commit() is called."""
 
-    def __init__(self, wrappers: Mapping[str, Wrapper], function: str, work: ExitStack) -> None:
+    txn: Atomic | None = None
+    is_managing = False  # Whether an alias is connecting, or the commit has begun. Then no alias joins.
+
+    def __init__(self, wrappers: dict[str, Wrapper], function: str, work: ExitStack) -> None:
         check_django()
         for wrapper in wrappers.values():
             if wrapper.in_atomic_block or not wrapper.get_autocommit():
@@ -155,7 +136,7 @@ class Blocks:
                                    f"assent.django.{function}() cannot join; make it the outermost atomic block, "
                                    "or name all of its aliases in that block")
             connect(wrapper)
-        self.wrappers, self.work, self.process = wrappers, work, os.getpid()
+        self.wrappers, self.work, self.process, self.thread = wrappers, work, os.getpid(), threading.get_ident()
         self.entered: list[Outermost] = []
         self.error: BaseException = RuntimeError(f"assent.django.{function}() has ended without a commit")
 
@@ -172,12 +153,37 @@ class Blocks:
                 close_if_lost(wrapper)
             raise
 
-    def enter(self) -> None:
+    def enter(self, wrappers: Iterable[Wrapper]) -> None:
         enter, exit = methods()
-        for wrapper in reversed(list(self.wrappers.values())):  # The hooks of the first alias run first.
+        for session in self.txn._watch.sessions.values() if self.txn else ():
+            session.execute = partial(execute_apart, self.wrappers[session.database])
+        for wrapper in reversed(list(wrappers)):  # The hooks of the first alias run first.
             entry = Entry(wrapper, self, exit)
             entry.enter_in_autocommit_mode(enter)
             self.entered.append(entry)
+
+    def join(self, database: str, wrapper: Wrapper) -> bool:
+        """Returns whether the alias is now in the transaction."""
+        if wrapper in self.wrappers.values():
+            return True
+        if (self.txn is None or self.is_managing or database in self.wrappers or wrapper.in_atomic_block
+                or threading.get_ident() != self.thread):
+            return False
+        with managing(self.txn):
+            connect(wrapper)
+            if not wrapper.autocommit:
+                return False
+            self.wrappers[database] = wrapper
+            try:
+                with django_errors([wrapper]):
+                    run(self.txn._add_joining({database: wrapper.connection}))
+                self.enter([wrapper])
+            except BaseException as error:
+                del self.wrappers[database]
+                self.txn._fail(error)
+                close_if_lost(wrapper)
+                raise
+        return True
 
     def undo(self) -> None:
         self.work.__exit__(type(self.error), self.error, self.error.__traceback__)
@@ -185,7 +191,7 @@ class Blocks:
     def commit(self, decide: Step) -> None:
         if os.getpid() != self.process:
             raise RuntimeError("only the process that began an atomic block can commit it")
-        blocks, self.entered = self.entered, []
+        blocks, self.entered, self.is_managing = self.entered, [], True
         if not commit_unobserved(blocks, decide):
             JointCommit(blocks, decide).run()
 

@@ -1,6 +1,5 @@
 """Checks the parts of Django that are not public, before the application has written anything."""
 
-from contextlib import closing, suppress
 from functools import cache, partial
 from importlib import import_module
 from types import SimpleNamespace
@@ -9,18 +8,14 @@ import django
 from django.core.exceptions import ImproperlyConfigured
 from django.db import transaction
 
-from ..drivers.branch import Connection
-from ..drivers.guard import Guard
 from . import internal
 from .config import config
 from .stand_in import EndStandIn
-from .wrappers import Trial, Wrapper
+from .wrappers import Trial
 
 WRAPPER_FIELDS = ("atomic_blocks", "closed_in_transaction", "errors_occurred", "health_check_enabled",
                   "in_atomic_block", "needs_rollback", "run_on_commit", "_set_autocommit")
 BLOCK_FIELDS = ("durable", "using", "_from_testcase")
-
-checked_drivers: set[type] = set()
 
 
 def require(holds: object, hook: str) -> None:
@@ -41,22 +36,6 @@ def check_django() -> None:
         setattr(EndStandIn(wrapper), step, partial(calls.append, step))
         getattr(wrapper, step)()
         require(calls, f"the connection's {step}()")
-
-
-def check_driver(wrapper: Wrapper, driver: Connection) -> None:
-    """Checks that a driver for MariaDB and MySQL sends statements through query(). Nothing reaches the server."""
-    if type(driver) in checked_drivers:
-        return
-    guard = Guard(wrapper.alias)
-    with suppress(RuntimeError), closing(driver.cursor()) as cursor:
-        try:
-            guard.forbid(driver, "query")
-            cursor.execute("DO 0")
-        finally:
-            guard.release()
-    if guard.violation is None:
-        raise ImproperlyConfigured(f"Assent cannot see the statements of {wrapper.alias!r}; use mysqlclient or PyMySQL")
-    checked_drivers.add(type(driver))
 
 
 def check_hooks(enlisted: type) -> None:

@@ -1,4 +1,4 @@
-"""A group is one transaction: an outermost atomic block, and the blocks of enlisted aliases inside it.
+"""A group is one transaction: an outermost atomic block, and all uses of mapped aliases inside it.
 
 A block that ends without an error stays open for Django and its libraries until the block around it ends, unless that
 one already covers the alias. Every block therefore rolls back all blocks that were inside it, whatever their aliases.
@@ -12,8 +12,9 @@ from typing import Any, cast
 from ..block.atomic import Atomic
 from ..drivers.steps import run
 from ..drivers.branch import report_mixed
+from ..drivers.guard import tick
 from ..errors import Aborted, Refused
-from ..block.nesting import current_scope
+from ..block.nesting import check_apart, refuse_in_test, scope
 from ..block.rehearsal import Rehearsal
 from ..block.retry import note_begin
 from ..block.watchdog import Watch
@@ -35,6 +36,7 @@ class Frame(Outermost):
 
     def __init__(self, group: Group, alias: Alias, block: Any) -> None:
         self.group, self.alias, self.wrapper, self.block = group, alias, alias.wrapper, block
+        self.began = tick()
         self.is_first = alias not in group.members  # Whether the alias has joined the group with this block.
         self.held: dict[Alias, Frame] = {}  # The blocks of other aliases that end together with this one.
 
@@ -58,15 +60,31 @@ def as_operational(wrappers: set[Wrapper], error: Exception) -> Exception:
 class Group:
     txn: Atomic | None = None  # It exists only if the transaction may need Assent.
     watch: Watch | None = None  # It exists only with `txn`, several aliases or a time limit.
+    refusal: BaseException | None = None
+    is_managing = False  # Whether a block is beginning or ending, or an alias is connecting. Then no alias joins.
     discarded: str | None = None  # An alias that was rolled back without an exception.
 
-    def __init__(self, is_rehearsal: bool) -> None:
+    def __init__(self, is_rehearsal: bool, groups: list[Group]) -> None:
+        self.groups = groups  # The group is in this list of its thread until its commit or rollback begins.
         self.is_rehearsal = is_rehearsal  # In a TestCase or on SQLite, all blocks are Django's, and nothing is sent.
-        self.members: list[Alias] = []  # They commit in the reverse order, as their blocks would without Assent.
+        self.members: list[Alias] = []
         self.frames: list[Frame] = []
         self.process = os.getpid()
         self.began, self.attempt = time.monotonic(), note_begin()
-        self.is_outside = current_scope().is_outside
+        self.apart = scope.get().apart
+
+    def _is_open(self) -> bool:
+        return self in self.groups
+
+    def _fail(self, error: BaseException) -> None:
+        self.refusal = self.refusal or error
+
+    def note_write(self) -> None:
+        check_apart(self.apart)
+
+    def close(self) -> None:
+        if self in self.groups:
+            self.groups.remove(self)
 
     def watch_members(self) -> Watch:
         if self.watch is None:
@@ -76,7 +94,8 @@ class Group:
         for alias in [] if self.is_rehearsal else self.members:
             if not alias.wrapper.closed_in_transaction:
                 self.wrappers.add(alias.wrapper)
-                self.watch.add(alias.database, alias.driver, alias.branch, partial(execute_apart, alias.wrapper))
+                self.watch.add(alias.driver, alias.guard, alias.branch or getattr(alias, "own", None),
+                               partial(execute_apart, alias.wrapper))
         return self.watch
 
     def release(self, alias: Alias) -> None:
@@ -96,13 +115,13 @@ class Group:
             self.txn = Rehearsal(config().client)._begin(used_ids())
         elif self.txn is None:
             self.txn = Atomic(config().client, watch=self.watch_members())
+            self.txn._apart, self.txn._databases = self.apart, config().databases.values()
         for alias in self.members:
             if alias.branch is None and not self.is_rehearsal and not alias.wrapper.closed_in_transaction:
                 with alias.wrapper.wrap_database_errors:
                     alias.branch = branch = alias.adopt()
-                branch.within, branch.errors = config().within, partial(django_errors, [alias.wrapper])
-                branch.distance = config().client._names.distances[alias.database]
-                self.txn._branches.append(branch)
+                branch.errors = partial(django_errors, [alias.wrapper])
+                self.txn._add(branch)
                 self.watch_members()
         return self.txn
 
@@ -118,17 +137,10 @@ class Group:
                 self.note_company()
             if self.frames or config().client._time_limit:
                 self.watch_members()
-        elif len(self.members) > 2:
-            self.nest(alias)
+            if self.txn is not None:
+                self.coordinate()
         self.frames.append(frame)
         return frame
-
-    def nest(self, alias: Alias) -> None:
-        """An alias whose earlier block has ended must commit before the aliases whose blocks now enclose it."""
-        open = {frame.alias for frame in self.frames}
-        if alias not in open:
-            place = self.members.index(alias)
-            self.members[place:] = sorted(self.members[place:], key=lambda each: each not in open)
 
     def exit(self, frame: Frame, error: BaseException | None) -> None:
         """A block that is left before a block inside it ends after that one."""
@@ -160,16 +172,27 @@ class Group:
 
     def end(self, frame: Frame) -> None:
         frames, wrapper = [frame, *frame.held.values()], frame.wrapper
+        if frame.error is None and not (wrapper.needs_rollback or wrapper.closed_in_transaction):
+            if self.frames:
+                return self.hand_over(frames, self.frames[-1])
+            try:
+                return self.commit(frames)
+            finally:
+                self.close()
+                self.end_txn(frame)
         if not self.frames:
-            frame.alias.groups.remove(self)
-        if frame.error is not None:
-            self.roll_back(frames, frame.error)
-        elif wrapper.needs_rollback or wrapper.closed_in_transaction:
-            self.roll_back_silently(frames)
-        elif self.frames:
-            self.hand_over(frames, self.frames[-1])
-        else:
-            self.commit(frames)
+            self.close()
+        try:
+            self.roll_back_silently(frames) if frame.error is None else self.roll_back(frames, frame.error)
+        finally:
+            self.end_txn(frame)
+
+    def end_txn(self, frame: Frame) -> None:
+        """Follows the commit of the outermost block, or the rollback of any block."""
+        if self.txn is not None and self.frames:
+            self.txn._undo_since(frame.began)
+        elif self.txn is not None:
+            run(self.txn._roll_back([]))
 
     def hand_over(self, frames: list[Frame], outer: Frame) -> None:
         covered = [each for each in frames
@@ -221,13 +244,15 @@ class Group:
             return
         try:
             self.check_unmarked()
-        except Aborted as error:
+        except Exception as error:
+            self.close()
             self.roll_back(frames, error)
             raise
         JointCommit(frames, self.decide).run()
 
     def rehearse_commit(self, frames: list[Frame]) -> None:
         txn = cast(Rehearsal | None, self.txn)
+        self.close()
         try:
             self.check_unmarked()
             try:
@@ -248,12 +273,15 @@ class Group:
         return self.txn is None and self.discarded is None and config().client._one_phase
 
     def check_unmarked(self) -> None:
+        if self.refusal is not None:
+            raise self.refusal
         for alias in self.members:
             if alias.wrapper.needs_rollback or alias.wrapper.closed_in_transaction:
                 raise operational(marked_for_rollback(alias.wrapper.alias))
 
     def decide(self) -> None:
         members = self.members
+        self.close()
         self.check_unmarked()
         used = members if len(members) == 1 else self.used()
         try:
@@ -262,6 +290,8 @@ class Group:
             else:
                 for alias in members:
                     alias.guard.finish()
+                    if alias.guard.entered:
+                        refuse_in_test()
                 if self.watch is not None:
                     self.watch.seal()
                 for alias in members if used is members else [each for each in members if each not in used] + used:
@@ -279,8 +309,6 @@ class Group:
 
     def decide_branches(self, txn: Atomic) -> None:
         wrappers = [alias.wrapper for alias in self.members]
-        for alias in self.members:
-            txn._enter(alias.database)
         if self.discarded is not None:
             with django_errors(wrappers):
                 if not run(txn._is_read_only()):

@@ -1,7 +1,6 @@
 """Marks the blocks that Django opens for one call of the ORM, for schema changes and for tests.
 
-Such a block neither begins a group nor brings its alias into one. Otherwise delete() would join a transaction that
-save() does not join, and MariaDB and MySQL would refuse migrations.
+Such a block joins a running group, but begins none. Otherwise MariaDB and MySQL would refuse migrations.
 """
 
 import sys

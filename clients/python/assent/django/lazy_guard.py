@@ -5,48 +5,43 @@ from functools import partial
 from importlib import import_module
 from typing import Any, Callable
 
+from .. import rules
+from ..drivers import marks
 from ..drivers.branch import Connection, transaction_ended
+from ..drivers.guard import Guard
+from ..drivers.postgresql import EARLY_END, IDLE, IN_TRANSACTION
+from ..drivers.psycopg import begin_of, guarded_methods, without_own_begin
+from ..drivers.screens import Subtransaction
 from ..errors import Mixed
-from ..drivers.guard import Guard, screen_cursors, transaction_end_in
-from ..drivers.postgresql import FAILED, IDLE, IN_TRANSACTION
-from ..drivers.psycopg import begin_of, without_own_begin
-
-COMMITS = ("COMMIT", "END", "commit()", "autocommit")
 
 
 class LazyGuard(Guard):
-    """The driver sends BEGIN only with the first statement, so an idle connection is no sign of an early end.
-
-    While the alias is alone, an early commit takes effect as it does in Django. The block's outcome is then mixed,
-    unless the alias is still alone at the end and commits.
-    """
+    """The driver sends BEGIN only with the first statement, so an idle connection is no sign of an early end."""
 
     def __init__(self, database: str, driver: Connection) -> None:
         super().__init__(database)
         self.driver = driver
         self.session = getattr(driver, "pgconn", None) or driver.info
-        self.methods: dict[str, object] = {"commit": partial(self.end, "commit()"),
-                                           "rollback": partial(self.end, "rollback()")}
+        self.methods = guarded_methods(self, driver)
         if hasattr(driver, "transaction"):
             self.methods["transaction"] = self.subtransaction
         self.has_pipelines = hasattr(driver, "pipeline") and import_module("psycopg").Pipeline.is_supported()
-        screen_cursors(driver)
 
     def begin(self, is_far: bool) -> None:
         self.around_first = self.with_begin if is_far and self.has_pipelines else None
-        self.is_alone, self.has_begun, self.committed_early, self.violation = True, False, False, None
-        self.before, self.saw_write = None, False
-        self.replace_all(self.driver, self.methods)
-        self.screen(self.driver)
+        self.is_alone, self.has_begun, self.saw_write, self.violation, self.savepoints = True, False, False, None, []
+        self.mark = self.first_used = self.entered = self.last_written = 0
+        self.attach(self.driver, self.methods)
 
-    def show_mark(self, statement: str) -> None:
-        """The statement, which may be empty, shares the request of the transaction's first one if it still can."""
-        status = self.session.transaction_status
-        if statement and status == IDLE:
+    def show_mark(self) -> None:
+        """The mark shares the request of the transaction's first statement if it still can."""
+        self.mark = marks.for_postgresql(self.database, self.driver)
+        statement, status = rules.SHOW_MARK % self.mark, self.session.transaction_status
+        if self.mark and status == IDLE:
             self.around_first = (partial(self.with_begin, mark=statement) if self.has_pipelines
                                  else lambda execute: execute(f"{statement}; "))
-        elif statement and status == IN_TRANSACTION:
-            with closing(self.driver.cursor()) as cursor:
+        elif self.mark and status == IN_TRANSACTION:
+            with self.paused(), closing(self.driver.cursor()) as cursor:
                 cursor.execute(statement)
 
     def with_begin(self, execute: Callable[[str], object], mark: str = "") -> object:
@@ -54,7 +49,7 @@ class LazyGuard(Guard):
         if self.session.transaction_status != IDLE or self.session.pipeline_status or self.driver.autocommit:
             return execute("")
         try:
-            with without_own_begin(self.driver), self.driver.pipeline():
+            with without_own_begin(self.driver), self.driver.pipeline(), self.paused():
                 for statement in filter(None, [begin_of(self.driver), mark]):
                     import_module("psycopg").Cursor(self.driver).execute(statement, prepare=False)
                 return execute("")
@@ -69,48 +64,25 @@ class LazyGuard(Guard):
     def observe(self) -> None:
         has_begun = self.session.transaction_status != IDLE
         if self.has_begun and not has_begun:
-            self.violation = transaction_ended(self.database, "the block ran COMMIT or ROLLBACK")
+            self.violation = transaction_ended(self.database, EARLY_END)
         self.has_begun = has_begun
 
-    def check(self, statements: str, connection: Any) -> None:
+    def see(self, text: str, connection: Any, parameters: object = None) -> None:
         if self.has_begun:
             self.observe()
-        if command := transaction_end_in(statements, connection):
-            self.permit(command)
-        elif not self.has_begun and self.driver.autocommit:
-            self.permit("autocommit")
-
-    def permit(self, command: str) -> None:
-        if not self.is_alone or command not in COMMITS or self.session.transaction_status == FAILED:
-            self.refuse(command)
-        self.committed_early, self.has_begun = True, False
-
-    def end(self, method: str) -> None:
-        self.observe()
-        if self.has_begun:
-            self.permit(method)
-            type(self.driver).commit(self.driver)
+        if isinstance(self.violation, Mixed):
+            raise self.violation
+        if not self.has_begun and self.driver.autocommit:
+            self.refuse("autocommit")
+        super().see(text, connection, parameters)
 
     def subtransaction(self, *arguments: Any, **options: Any) -> Any:
         """On an idle connection, transaction() of psycopg 3 would end with COMMIT."""
         if self.session.transaction_status == IDLE:
             self.driver.execute("", prepare=False)
-        return type(self.driver).transaction(self.driver, *arguments, **options)
+        return Subtransaction(self, self.driver, *arguments, **options)
 
-    def outcome_of_rollback(self) -> Mixed | None:
-        if self.changes:  # After the release, the package itself may have ended the transaction.
+    def release(self) -> None:
+        if self.changes:  # After the release, the package itself may end the transaction.
             self.observe()
-        if self.committed_early:
-            return transaction_ended(self.database, "the block committed through the driver")
-        return self.violation if isinstance(self.violation, Mixed) else None
-
-    def finish(self) -> None:
-        if self.changes:
-            self.observe()
-            if not self.has_begun and self.driver.autocommit:
-                self.committed_early = True
-            self.release()
-        if self.committed_early and not self.is_alone:
-            self.violation = self.outcome_of_rollback()
-        if self.violation:
-            raise self.violation
+        super().release()

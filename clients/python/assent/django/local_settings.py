@@ -9,7 +9,8 @@ from contextlib import closing
 from typing import Any, Callable, Iterator, Mapping, Sequence
 
 from ..drivers.branch import Connection
-from ..drivers.guard import OPENING, Guard, end_of
+from ..drivers.guard import Guard
+from ..drivers.lexer import OPENING, end_of
 
 PLACEHOLDER = re.compile(r"%(?:%|(?:\((\w+)\))?[sbt])")
 CHANGE = re.compile(r"(?:^|;|\b(?:begin|then|else|loop)\b)\s*(?:re)?set\s+(?:(local)\s+|session\s+(?!authorization))?"
@@ -89,13 +90,12 @@ class LocalSettings:
         self.blocks, self.can_restore = blocks, can_restore
         self.earlier: dict[str | None, str | None] = {}  # The key None stands for a setting that is unknown.
         self.block: object = None  # The outermost block of the alias when the settings were made, if there was one.
-        self.is_busy = False
 
     def before(self, statements: str, parameters: object) -> None:
         if self.earlier:
             self.restore(statements)
         text = statements.lower()
-        if ("local" in text or "set_config" in text or self.earlier and "set" in text) and not self.is_busy:
+        if "local" in text or "set_config" in text or self.earlier and "set" in text:
             self.note(code_of(with_values(statements, parameters).lower() if parameters else text))
 
     def note(self, code: str) -> None:
@@ -115,18 +115,11 @@ class LocalSettings:
             return
         self.earlier[name] = name and self.show(name)
         self.block = self.blocks[0] if self.blocks else None
-        if self.around_execute not in (hooks := self.wrapper.execute_wrappers):
-            hooks.insert(0, self.around_execute)
-            self.guard.changes.append(lambda: hooks.remove(self.around_execute))
 
     def run(self, statement: str, *parameters: object) -> Any:
-        self.is_busy = True
-        try:
-            with closing(self.driver.cursor()) as cursor:
-                cursor.execute(statement, parameters or None)
-                return cursor.description and cursor.fetchone()
-        finally:
-            self.is_busy = False
+        with self.guard.paused(), closing(self.driver.cursor()) as cursor:
+            cursor.execute(statement, parameters or None)
+            return cursor.description and cursor.fetchone()
 
     def show(self, name: str) -> str | None:
         """A query would begin the transaction's snapshot. SHOW does not, but it fails if the setting does not exist."""
@@ -139,23 +132,16 @@ class LocalSettings:
         self.run("RELEASE assent_setting")
         return value
 
-    def around_execute(self, execute: Callable[..., Any], statements: Any, *arguments: Any) -> Any:
-        """The guard does not see the statements of a server-side cursor."""
-        with self.wrapper.wrap_database_errors:
-            self.restore(str(statements))
-        return execute(statements, *arguments)
-
     def restore(self, statements: str) -> None:
         """Django ends the block itself with RELEASE or ROLLBACK."""
-        if (self.blocks and self.blocks[0] is self.block or self.is_busy or not self.can_restore()
+        if (self.blocks and self.blocks[0] is self.block or not self.can_restore()
                 or statements.startswith(("RELEASE", "ROLLBACK"))):
             return
         if None in self.earlier:
-            self.guard.violation = RuntimeError(
+            self.guard.fail(RuntimeError(
                 f"{self.guard.database}: Assent cannot restore a local setting of an earlier inner block, so it would "
                 "apply to this statement; give set_config() its name and is_local as constants or parameters, and "
-                "change a setting only once in each call of execute()")
-            raise self.guard.violation
+                "change a setting only once in each call of execute()"))
         while self.earlier:
             name, value = self.earlier.popitem()
             self.run(RESTORE, name, value, name, value)

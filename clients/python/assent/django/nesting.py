@@ -5,41 +5,79 @@ end before that, so the package gives each block a subclass, whose __exit__() de
 """
 
 import threading
+from contextlib import contextmanager
 from functools import cache, wraps
-from typing import Any
+from typing import Any, Iterator
 
 from django.conf import settings
-from django.db import DEFAULT_DB_ALIAS, connections
+from django.db import DEFAULT_DB_ALIAS, connections, transaction
+from django.db.backends.base.base import BaseDatabaseWrapper
 from django.db.transaction import Atomic as DjangoAtomic
 
 from ..block.atomic import Atomic, completed, refuse_deferred_body
-from ..block.nesting import current_scope
+from ..block.nesting import Enclosing, Scope, check_apart, enclosing, open_tests, refuse_inside, refuse_write, scope
+from ..block.rehearsal import Rehearsal
 from .aliases import Alias, new_alias
 from .config import config
 from .group import Group
 from .internal import is_internal
 from .outermost import Method
-from .wrappers import in_test_case, is_stand_in
+from .wrappers import Wrapper, in_test_case, is_stand_in
+
+REMEDY = "make it in the thread of an outermost transaction.atomic()"
 
 django_init, django_enter, django_exit = DjangoAtomic.__init__, DjangoAtomic.__enter__, DjangoAtomic.__exit__
 
 
 class Passing(threading.local):
     block: object = None  # The block whose patched __exit__() the package is calling.
-    is_managing = False  # Whether a block is beginning or ending, or an alias is connecting. Then no alias joins.
 
 
 passing = Passing()
 
 
-def managing(function: Method) -> Method:
-    @wraps(function)
-    def call(*arguments: Any) -> Any:
-        outer, passing.is_managing = passing.is_managing, True
-        try:
-            return function(*arguments)
-        finally:
-            passing.is_managing = outer
+@contextmanager
+def managing(block: Enclosing) -> Iterator[None]:
+    """Meanwhile, no alias joins the block."""
+    owner = getattr(block, "_framework", None) or block or passing
+    was_managing, owner.is_managing = getattr(owner, "is_managing", False), True
+    try:
+        yield
+    finally:
+        owner.is_managing = was_managing
+
+
+def join(wrapper: Wrapper) -> bool:
+    """Precedes each use of a wrapper, and brings it into the running block if it can. Returns whether it is in it."""
+    alias = getattr(wrapper, "assent_alias", None)
+    if alias is not None and alias.frames and alias.frames[-1] is not None or (block := enclosing()) is None:
+        return True
+    if (alias := alias or alias_of(wrapper.alias)) is None or alias.wrapper is not wrapper:
+        return False
+    if (blocks := getattr(block, "_framework", None)) is not None:
+        return bool(blocks.join(alias.database, wrapper))
+    if (group := current_group()) is None:
+        return False
+    if group.frames and not group.is_managing and alias not in group.frames[-1].held and (
+            alias in group.members or not wrapper.in_atomic_block or in_test_case(wrapper)):
+        with managing(group), transaction.atomic(wrapper.alias):
+            pass  # The group keeps this block open until the one around it ends.
+    return alias in group.members
+
+
+def meet(reference: Any, driver: object, query: object) -> None:
+    """Gets each statement of a mapped alias that is not in a block, also from an older cursor or from the driver."""
+    if enclosing() is not None and (wrapper := reference()) is not None and not (
+            wrapper.connection is not None and join(wrapper)):
+        refuse_write(f"a write to the alias {wrapper.alias!r}", REMEDY, driver, query)
+
+
+def joining(method: Method) -> Method:
+    @wraps(method)
+    def call(wrapper: Wrapper, *arguments: Any, **named: Any) -> Any:
+        if wrapper.alias in config().databases:
+            join(wrapper)
+        return method(wrapper, *arguments, **named)
     return call
 
 
@@ -100,6 +138,8 @@ def install() -> None:
     global django_init, django_enter, django_exit
     django_init, django_enter, django_exit = DjangoAtomic.__init__, DjangoAtomic.__enter__, DjangoAtomic.__exit__
     DjangoAtomic.__init__, DjangoAtomic.__enter__, DjangoAtomic.__exit__ = initialize, enter_directly, exit_directly
+    for name in "ensure_connection", "on_commit", "set_rollback":  # Django calls the first one for each cursor.
+        setattr(BaseDatabaseWrapper, name, joining(getattr(BaseDatabaseWrapper, name)))
 
 
 def initialize(block: Any, *arguments: Any, **named: Any) -> None:
@@ -136,60 +176,70 @@ def enter(block: Any) -> None:
     if alias is None:
         django_enter(block)
         return
-    if alias.join is not None and is_internal(block):
-        alias.join()
-    enter_enlisted(alias, block)
-
-
-@managing
-def enter_enlisted(alias: Alias, block: Any) -> None:
+    if is_internal(block) and not block._from_testcase or getattr(enclosing(), "_framework", None):
+        join(alias.wrapper)
     group = group_for(alias, block)
     if group is None:
         django_enter(block)
         alias.frames.append(None)
+        if block._from_testcase:
+            open_tests.add(block)
         return
-    is_new = not group.frames
-    alias.frames.append(group.enter(alias, block, django_enter))
+    is_new, was_managing, group.is_managing = not group.frames, group.is_managing, True
+    try:
+        alias.frames.append(group.enter(alias, block, django_enter))
+    finally:
+        group.is_managing = was_managing
     if is_new:
         alias.groups.append(group)
+        if enclosing() is None:
+            scope.set(Scope(group, group.apart))
 
 
 def group_for(alias: Alias, block: Any) -> Group | None:
     """Returns None if Django handles the block."""
-    wrapper, groups = alias.wrapper, alias.groups
-    if groups and alias in groups[-1].members:
-        return groups[-1]
+    wrapper, group = alias.wrapper, alias.groups[-1] if alias.groups else None
+    if group is not None and alias in group.members:
+        check_apart(group.apart)
+        return group if group.frames else None  # Without frames, a hook before the commit is running.
     if is_internal(block):
         return None
     if wrapper.in_atomic_block:
         if not in_test_case(wrapper):
             return None
-    elif not (wrapper.get_autocommit() if wrapper.connection is None else wrapper.autocommit):
+    elif not (wrapper.autocommit if wrapper.connection is not None else wrapper.settings_dict["AUTOCOMMIT"]):
         return None
-    is_apart = block.durable or groups and current_scope().is_outside > groups[-1].is_outside
     is_rehearsal = wrapper.in_atomic_block or alias.has_stand_ins
-    if groups and not is_apart and groups[-1].is_rehearsal == is_rehearsal:
-        return groups[-1]
-    return Group(is_rehearsal)
+    if (group is not None and group.frames and not block.durable and group.is_rehearsal == is_rehearsal
+            and scope.get().apart in (None, group.apart)):
+        return group
+    if not (is_rehearsal and isinstance(enclosing(), Rehearsal)):
+        refuse_inside(f"a {'durable ' * block.durable}block of the alias {wrapper.alias!r}", "make it the outermost one")
+    return Group(is_rehearsal, alias.groups)
 
 
-@managing
 def leave(block: Any, exit: Method, kind: Any, error: Any, traceback: object) -> None:
     alias = alias_of(block.using)
     frame = alias.frames.pop() if alias is not None and alias.frames else None
     if frame is None:
+        open_tests.discard(block)
         exit(block, kind, error, traceback)
         return
     if kind is not None and not isinstance(error, BaseException):
         error = Exception(kind)  # A caller of __exit__() may give only the type.
-    frame.exit = exit
-    frame.group.exit(frame, None if kind is None else error)
+    frame.exit, group = exit, frame.group
+    was_managing, group.is_managing = group.is_managing, True
+    try:
+        group.exit(frame, None if kind is None else error)
+    finally:
+        group.is_managing = was_managing
 
 
 def current_group() -> Group | None:
     wrappers = connections.all(initialized_only=True) if settings.configured else []
     aliases = (getattr(wrapper, "assent_alias", None) for wrapper in wrappers)
-    return next((alias.groups[-1] for alias in aliases if alias is not None and alias.groups), None)
+    group: Group | None = next((alias.groups[-1] for alias in aliases if alias is not None and alias.groups), None)
+    return group if group is not None and scope.get().apart in (None, group.apart) else None
 
 
 def current() -> Atomic:
@@ -199,3 +249,10 @@ def current() -> Atomic:
         return group.coordinate()
     raise RuntimeError('assent.django.current() needs "assent.django" in INSTALLED_APPS, and a transaction that your '
                        'code or ATOMIC_REQUESTS has begun with transaction.atomic() on an alias in ASSENT["DATABASES"]')
+
+
+def atomic_all(using: str | None = None) -> Any:
+    """Is the same as transaction.atomic(using), which covers all mapped aliases."""
+    if (using or DEFAULT_DB_ALIAS) not in config().databases or DjangoAtomic.__init__ is django_init:
+        raise RuntimeError('atomic_all() needs "assent.django" in INSTALLED_APPS, and an alias in ASSENT["DATABASES"]')
+    return transaction.atomic(using)

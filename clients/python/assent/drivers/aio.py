@@ -2,15 +2,14 @@
 
 import asyncio
 import inspect
-from contextlib import suppress
-from functools import partial
+from contextlib import nullcontext, suppress
 from typing import Any, Awaitable, TypeVar
 
-from .. import rules
 from .branch import already_in_transaction, is_psycopg
-from .postgresql import PostgresqlBranch, begin_statement
+from .postgresql import CLOSED, IDLE, IN_TRANSACTION, PostgresqlBranch
 from .psycopg import PsycopgBranch
-from ..values import Branch
+from .screens import screen_driver, withholding
+from ..transport.names import Names
 
 AsyncConnection = Any
 """An AsyncConnection of psycopg 3, or a connection of asyncpg."""
@@ -47,63 +46,52 @@ class AsyncPsycopgBranch(PsycopgBranch):
 
 
 class AsyncpgBranch(PostgresqlBranch):
-    """The package does not see this driver's statements, so the block always has a bracket."""
+    """The driver's transaction object lets the block nest its own. The package sends its BEGIN and its end."""
 
-    is_async = tracks_transaction = True
+    is_async = True
 
     async def execute(self, statements: str) -> int:
         command, _, rows = (await self.connection.execute(self.with_begin(statements))).partition(" ")
         return int(rows) if command == "SELECT" else 0
 
-    def is_closed(self) -> bool:
+    def status(self) -> int:
         with suppress(Exception):  # A pool detaches its proxy from a lost connection.
-            return bool(self.connection.is_closed())
-        return True
-
-    async def ask(self, *statements: str) -> str:
-        *first, query = statements
-        if first:
-            await self.execute("; ".join(first))
-        return str(await self.connection.fetchval(query))
+            if not self.connection.is_closed():
+                return IN_TRANSACTION if self.connection.is_in_transaction() else IDLE
+        return CLOSED
 
     def check(self) -> None:
         if self.connection.is_in_transaction():
             raise already_in_transaction(self.database)
 
-    async def enter(self, is_above: bool) -> None:
-        self.begin_later()
-
-    def begin_later(self, level: str | None = None, read_only: bool = False, deferrable: bool = False) -> None:
-        """Does what the transaction's start() does, except that BEGIN gets no request of its own."""
-        transaction = self.transaction = self.connection.transaction(isolation=level)
-        transaction._state = type(transaction._state).STARTED
-        transaction._connection._top_xact = transaction
-        self.pending_begin = begin_statement(level, read_only or None, deferrable or None)
+    async def enter(self, **modes: Any) -> None:
+        screen_driver("asyncpg")
+        self.transaction = self.connection.transaction(**modes)
+        self.driver = self.transaction._connection  # The given connection may be a pool's proxy.
+        with withholding(self.driver) as statements:
+            await self.transaction.start()
+        self.pending_begin = statements[0].removesuffix(";")
 
     def watch(self) -> None:
-        """The driver shows only the text of a statement that has run. That saves asking a distant server."""
-        if self.name is None and self.distance.is_far:
-            driver = self.transaction._connection
-            driver.add_query_logger(self.note_query)
-            self.guard.changes.append(partial(driver.remove_query_logger, self.note_query))
-
-    def note_query(self, record: Any) -> None:
-        self.guard.saw_write |= bool(rules.WRITING_STATEMENT.match(record.query))
+        self.guard.attach(self.driver, {})
 
     def disconnect(self) -> None:
         self.connection.terminate()
 
     async def leave(self, commit: bool = False) -> None:
+        with withholding(self.driver) if self.status() == IDLE else nullcontext():
+            await self.end(commit)
+
+    async def end(self, commit: bool) -> None:
         await (self.transaction.commit() if commit else self.transaction.rollback())
 
 
-def async_branch_on(database: str, connection: AsyncConnection, branch: Branch,
-                    bracketed: bool = True) -> PostgresqlBranch:
+def async_branch_on(database: str, connection: AsyncConnection, names: Names, within: float) -> PostgresqlBranch:
     """Returns a branch that has not begun yet. Raises TypeError for any other server or kind of connection."""
     if is_psycopg(connection) and inspect.iscoroutinefunction(connection.close):
-        return AsyncPsycopgBranch(database, connection, branch, bracketed)
+        return AsyncPsycopgBranch(database, connection, names, within)
     if hasattr(connection, "is_in_transaction"):
-        return AsyncpgBranch(database, connection, branch)
+        return AsyncpgBranch(database, connection, names, within)
     raise TypeError(f"{database} needs an AsyncConnection of psycopg 3 or a connection of asyncpg, "
                     f"not a {type(connection).__module__}.{type(connection).__name__}; "
                     "for MariaDB and MySQL, use the transaction's sql()")

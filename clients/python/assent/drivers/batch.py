@@ -8,7 +8,7 @@ from weakref import WeakSet
 
 from .. import rules
 from . import marks
-from ..distance import Distance
+from ..transport.names import Distance
 from .branch import Connection
 
 Row = tuple[Any, ...]

@@ -9,16 +9,15 @@ from typing import Any, Callable, Iterable
 from weakref import WeakSet
 
 from .steps import Step
-from ..distance import Distance
 from ..errors import Mixed, Unknown
 from .guard import Guard
-from ..transport.names import Spare, Template
+from ..transport.names import Names, Spare, Template
 from ..values import Branch
 
 Connection = Any
 """A connection of psycopg 2 or 3, PyMySQL or mysqlclient."""
 UNNAMED = Branch("", ["BEGIN"], [])
-"""Stands for a PostgreSQL branch until it has to be prepared."""
+"""Stands for a branch that has no name yet."""
 NO_RECONNECTION: dict[str, object] = {"_transaction": True, "_failures": ()}
 """DBUtils would answer many errors with a new connection, and it has no public way to suspend that."""
 
@@ -85,10 +84,13 @@ def is_xa(branch: Branch) -> bool:
 
 
 class OpenBranch(ABC):
-    """Follows one branch from its beginning until it is prepared, committed or rolled back."""
+    """Follows one branch from its beginning until it is prepared, committed or rolled back.
 
+    A driver supplies start(), has_written(), detach(), commit() and undo(). Its Session interrupts it.
+    """
+
+    new_guard = Guard
     is_async = False  # Whether its steps need an event loop. They must not be cancelled.
-    distance = Distance()  # A block replaces it with that of its client and database.
     overlaps = False  # Whether the commit request may leave before the prepare has ended.
     rejected = False  # Whether the prepare has failed in a way that proves that nothing is prepared.
     descriptor: int | None = None  # A copy of the connection's socket.
@@ -97,24 +99,19 @@ class OpenBranch(ABC):
     has_prepared = False  # Whether it has succeeded. Unlike `prepared`, this stays set during a rollback.
     withdraw: Callable[[OpenBranch], Step[bool]]  # The block sets it before the prepare.
     prepare_seconds = 0.0  # The duration of the prepare, also if it has failed.
+    ended: Mixed | None = None  # The outcome unless the transaction commits.
+    name: Spare | None = None  # The name that the gateway has supplied.
+    undone = False  # Whether the server has confirmed a rollback.
+    unused = False  # Whether the block is known to have run nothing here.
+    begun = settled = may_be_prepared = prepared = False
+    id = ""  # The id of the transaction for which the branch is prepared.
 
-    def __init__(self, database: str, connection: Connection, branch: Branch) -> None:
-        self.database, self.given, self.branch = database, connection, branch
+    def __init__(self, database: str, connection: Connection, names: Names, within: float) -> None:
+        self.database, self.given, self.branch, self.names, self.within = database, connection, UNNAMED, names, within
         self.connection = connection if self.is_async else driver_connection(connection)
-        self.session = self.current_session()
-        self.process = os.getpid()
-        self.guard = Guard(database)
-        self.ended: Mixed | None = None  # The outcome unless the transaction commits.
+        self.session, self.process = self.current_session(), os.getpid()
+        self.guard, self.distance = self.new_guard(database), names.distances[database]
         self.errors: Callable[[], AbstractContextManager[None]] = nullcontext  # A framework translates errors in it.
-        self.within: float | None = None  # The timeout, while the gateway has yet to supply the statements.
-        self.name: Spare | None = None  # The name that the gateway has supplied.
-        self.undone = False  # Whether the server has confirmed a rollback.
-        self.unused = False  # Whether the block is known to have run nothing here.
-        self.begun = False
-        self.settled = False
-        self.may_be_prepared = False
-        self.prepared = False
-        self.id = ""  # The id of the transaction for which the branch is prepared.
 
     @property
     def template(self) -> Template:
@@ -143,15 +140,19 @@ class OpenBranch(ABC):
 
     @abstractmethod
     async def has_written(self) -> bool:
-        """A branch that has not written is then known to be intact, and keeps its locks."""
+        """The branch keeps its locks, and can still be prepared."""
+
+    async def verify_reader(self) -> None:
+        """Raises an exception unless a branch that stays unprepared still has its locks."""
+        await self.verify()
 
     @abstractmethod
     async def commit(self) -> None:
         """Commits in one phase. Raises Unknown unless the server's answer is clear."""
 
     @abstractmethod
-    def accept(self, fresh: Branch) -> None:
-        """Takes the gateway's statements for a branch that began without them."""
+    async def accept(self, fresh: Branch) -> None:
+        """Takes the gateway's statements. Raises an exception if the branch must not be prepared with them."""
 
     @abstractmethod
     async def detach(self) -> None:
@@ -193,11 +194,10 @@ class OpenBranch(ABC):
             copy.shutdown(socket.SHUT_RDWR)
 
     async def begin(self) -> None:
-        steady, start = steady_connection(self.given), time.monotonic()
+        steady = steady_connection(self.given)
         await self.start()
-        self.distance.note(time.monotonic() - start)
         if steady is not None:
-            self.guard.replace_all(steady, NO_RECONNECTION)
+            self.guard.replace(steady, NO_RECONNECTION)
 
     def settle(self) -> None:
         """Takes the connection back from the block."""
@@ -218,7 +218,6 @@ class OpenBranch(ABC):
             self.prepare_has_ended, self.prepare_end = True, time.monotonic()
             self.prepare_seconds = self.prepare_end - start
         self.prepared = self.has_prepared = True
-        self.distance.note(self.prepare_seconds)
 
     async def roll_back(self) -> Mixed | None:
         """Returns an error if some work may have committed.
@@ -229,6 +228,8 @@ class OpenBranch(ABC):
             self.begun = self.prepared = False
             self.note_reconnection()
             self.guard.release()
+            if isinstance(self.guard.violation, Mixed):
+                self.ended = self.ended or self.guard.violation
             with suppress(Exception):
                 await self.undo()
                 self.undone = True

@@ -2,22 +2,19 @@
 
 import os
 import secrets
-from collections import OrderedDict
-from contextlib import contextmanager, suppress
+from contextlib import suppress
 from functools import lru_cache
-from typing import Any, Iterator
+from typing import Any
 
 from .. import rules
 
 DRIVERS = ("psycopg", "psycopg2", "asyncpg", "pymysql", "MySQLdb", "aiomysql", "asyncmy")
 MARK_MIN = 1 << 52
 PID_MAX = 1 << 22  # A pooler announces a random number of 31 or 32 bits in place of a process id.
-REMEMBERED = 4096  # Another connection only takes a new mark.
 
 Identity = tuple[int, int, int]
 """The server's number for a session, and the descriptor and the inode of its socket."""
 
-known: OrderedDict[Identity, int] = OrderedDict()
 is_direct: dict[str, bool] = {}
 """False for a database to which some connection has led through a pooler. It lacks those that were not asked yet."""
 
@@ -54,31 +51,8 @@ def identify(driver: Any) -> Identity:
     return number, descriptor, os.fstat(descriptor).st_ino
 
 
-def remember(identity: Identity, mark: int) -> int:
-    """Threads need no lock here, because a race only forgets a mark early."""
-    known[identity] = mark
-    with suppress(KeyError):
-        known.move_to_end(identity)
-        if len(known) > REMEMBERED:
-            known.popitem(last=False)
-    return mark
-
-
 def new_mark() -> int:
     return MARK_MIN + secrets.randbelow(MARK_MIN)
-
-
-@contextmanager
-def taking(connection: Any) -> Iterator[list[str]]:
-    """Yields the statement that a connection to MariaDB or MySQL must run once, or none."""
-    identity = None
-    with suppress(Exception):  # The block's watch warns.
-        identity = identify(unwrapped(connection))
-    mark = identity and known.get(identity)
-    fresh = mark or new_mark()
-    yield [rules.TAKE_MARK % fresh] if identity and not mark else []
-    if identity:
-        remember(identity, fresh)
 
 
 def question(database: str, connection: Any) -> str:
@@ -89,12 +63,9 @@ def question(database: str, connection: Any) -> str:
     return ""
 
 
-def showing(database: str, connection: Any) -> str:
-    """Returns the statement that marks a transaction in PostgreSQL, or an empty string for a direct connection."""
+def for_postgresql(database: str, connection: Any) -> int:
+    """Returns the mark of a transaction, or 0 for a direct connection, which needs none."""
     with suppress(Exception):
-        identity = identify(unwrapped(connection))
-        if not 0 < identity[0] <= PID_MAX:
+        if not 0 < identify(unwrapped(connection))[0] <= PID_MAX:
             is_direct[database] = False
-        if not is_direct.get(database):
-            return rules.SHOW_MARK % remember(identity, known.get(identity) or new_mark())
-    return ""
+    return 0 if is_direct.get(database) else new_mark()

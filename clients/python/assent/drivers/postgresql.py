@@ -1,23 +1,18 @@
 """A branch in PostgreSQL, with any driver."""
 
 from abc import abstractmethod
-from contextlib import contextmanager
-from typing import Iterator
+from contextlib import suppress
 
 from .. import rules
 from . import marks
-from .branch import Connection, OpenBranch, is_xa, report_mixed, transaction_ended, unknown_commit, wrong_kind
-from ..errors import Aborted, Mixed
+from .branch import OpenBranch, is_xa, report_mixed, transaction_ended, unknown_commit, wrong_kind
+from ..errors import Aborted
 from ..values import Branch
+from .screens import RELEASE, SAVEPOINT
 
-IDLE, IN_TRANSACTION, FAILED = 0, 2, 3  # Values of libpq's PGTransactionStatusType.
+IDLE, IN_TRANSACTION, FAILED, CLOSED = 0, 2, 3, 4  # Values of libpq's PGTransactionStatusType.
 IN_FAILED_TRANSACTION, NO_TRANSACTION, NO_SAVEPOINT = "25P02", "25P01", "3B001"  # SQLSTATEs of PostgreSQL.
-
-SAVEPOINT = "SAVEPOINT assent_block"
-SHOW_ISOLATION = "SHOW transaction_isolation"
-
-above_read_committed: set[str] = set()
-"""The databases whose last block had such a level. It is only a guess about the next one."""
+EARLY_END = "the block ran COMMIT or ROLLBACK"
 
 
 def begin_statement(level: str | None, read_only: bool | None, deferrable: bool | None) -> str:
@@ -42,149 +37,89 @@ def check_rejected(database: str, error: BaseException | None, closed: bool) -> 
         raise unknown_commit(database, error) from error
 
 
-class Bracket:
-    """The statements around a block in PostgreSQL. docs/internals/databases.md explains them."""
-
-    def __init__(self, database: str) -> None:
-        self.database = database
-        self.forbids_commit = False
-        self.open = False  # Whether the savepoint must exist, unless the block has ended the transaction.
-        self.watching = False  # Whether the connection's status, in place of a savepoint, reveals an early end.
-        self.ended: Mixed | None = None
-
-    @contextmanager
-    def closing(self, *then: str) -> Iterator[str]:
-        """Yields the statements that end the block, followed by the given ones, and explains their error."""
-        own = ["RELEASE assent_block", *["CLOSE assent_block"] * self.forbids_commit] if self.open else []
-        self.open = False
-        try:
-            yield "; ".join([*own, *then])
-        except Exception as error:
-            if self.note(error) != IN_FAILED_TRANSACTION:
-                raise
-            self.open = True
-            raise statement_failed(self.database) from error
-
-    def note_status(self, status: int) -> None:
-        if self.watching and status == IDLE:
-            self.ended = transaction_ended(self.database, "the block ran COMMIT or ROLLBACK")
-        self.watching = False
-
-    def needs_closing(self, status: int) -> bool:
-        """Raises an exception if the status rules out a commit. Returns whether the server must explain it."""
-        self.note_status(status)
-        report_mixed([self.ended])
-        if status == FAILED:
-            raise statement_failed(self.database)
-        return self.open if status == IDLE else status != IN_TRANSACTION
-
-    @contextmanager
-    def verifying(self) -> Iterator[str]:
-        """Yields a statement that succeeds only in the block's own transaction, even if that has failed."""
-        try:
-            yield "ROLLBACK TO assent_block"
-        except Exception as error:
-            self.note(error)
-
-    def note(self, error: Exception) -> str | None:
-        sqlstate = sqlstate_of(error)
-        if sqlstate in (NO_TRANSACTION, NO_SAVEPOINT):
-            self.ended = transaction_ended(self.database, "the block ran COMMIT or ROLLBACK")
-        return sqlstate
-
-
 class PostgresqlBranch(OpenBranch):
-    """The isolation level that is set on the connection applies."""
+    """The block runs inside a savepoint, which is missing at the end if something has ended the transaction."""
 
     # Whether the driver sends ROLLBACK even after a prepare. The server logs a warning if no transaction is open then.
     tracks_transaction = False
+    has_company = True  # Whether the block has begun with further databases.
     pending_begin = ""  # The next request starts with this text.
-    mark = ""  # Behind a pooler, the statement that marks the transaction, and a semicolon.
-
-    def __init__(self, database: str, connection: Connection, branch: Branch, bracketed: bool = True) -> None:
-        super().__init__(database, connection, branch)
-        self.bracket, self.bracketed = Bracket(database), bracketed
-        self.has_left = False
-        self.accept(branch)
+    is_watched = False  # Whether an idle connection reveals an early end.
+    has_left = False
 
     @abstractmethod
     async def execute(self, statements: str) -> int:
         """Sends one message. If it ends with a query, returns the number of its rows."""
 
     @abstractmethod
-    async def ask(self, *statements: str) -> str:
-        """Returns the only value of the last statement, with any row factory."""
-
-    @abstractmethod
-    def is_closed(self) -> bool:
-        """Whether the connection has been closed or lost."""
+    def status(self) -> int:
+        """Returns libpq's transaction status. A driver may report a failed transaction as an intact one."""
 
     @abstractmethod
     def check(self) -> None:
         """Raises RuntimeError unless a branch can begin on the connection."""
 
     @abstractmethod
-    async def enter(self, is_above: bool) -> None:
-        """Makes the next request begin a transaction, whose level is expected to be above READ COMMITTED or not."""
+    async def enter(self) -> None:
+        """Begins a transaction at the level that is set on the connection, or makes the next request do that."""
 
     @abstractmethod
     async def leave(self, commit: bool = False) -> None:
         """Ends the driver's transaction and restores the connection's mode. A prepared branch is not affected."""
 
-    async def enter_once(self) -> bool:
-        """Begins a transaction after whose end the driver begins no other. Returns false if that is not possible."""
-        return False
+    @abstractmethod
+    def watch(self) -> None:
+        """Shows the block's calls to the guard."""
 
     def with_begin(self, statements: str) -> str:
         begin, self.pending_begin = self.pending_begin, ""
         return f"{begin}; {statements}" if begin else statements
 
-    def status(self) -> int:
-        """Returns libpq's transaction status. A driver without one relies on the bracket."""
-        return IN_TRANSACTION
-
-    def watch(self) -> None:
-        """Shows the block's calls to the guard, if the driver allows that."""
-
     async def start(self) -> None:
         self.check()
         self.begun = True
         if question := marks.question(self.database, self.connection):  # It takes a snapshot, so it runs on its own.
-            await self.enter(is_above=False)
+            await self.enter()
             marks.is_direct.setdefault(self.database, await self.execute(question) == 1)
             await self.leave()
-        self.mark = (mark := marks.showing(self.database, self.connection)) and f"{mark}; "
-        if not self.bracketed and await self.enter_once():
-            self.bracket.watching = self.status() != IDLE
-        else:
-            await self.open_bracket()
-            self.bracket.open = True
+        mark = self.guard.mark = marks.for_postgresql(self.database, self.connection)
+        await self.enter()
+        await self.open_bracket(f"{rules.SHOW_MARK % mark}; {SAVEPOINT}" if mark else SAVEPOINT)
+        self.is_watched, self.guard.before = True, self.check_intact
         self.watch()
 
-    async def open_bracket(self) -> None:
-        """Above READ COMMITTED, the cursor would take the snapshot, which must be left to the block's first query."""
-        with_cursor, without_cursor = f"{self.mark}{rules.FORBID_COMMIT}; {SAVEPOINT}", self.mark + SAVEPOINT
-        await self.enter(was_above := self.database in above_read_committed)
-        if was_above:
-            is_above = not (await self.ask(without_cursor, SHOW_ISOLATION)).startswith("read ")
-        else:
-            is_above = bool(await self.execute(f"{with_cursor}; {rules.IS_ABOVE_READ_COMMITTED}"))
-        if is_above != was_above:
-            above_read_committed.add(self.database) if is_above else above_read_committed.discard(self.database)
-            await self.enter_again(is_above)
-            await self.execute(without_cursor if is_above else with_cursor)
-        self.bracket.forbids_commit = not is_above
+    async def open_bracket(self, statements: str) -> None:
+        await self.execute(statements)
+        self.guard.is_bracketed = True
 
-    async def enter_again(self, is_above: bool) -> None:
-        self.pending_begin = "ROLLBACK AND CHAIN"
+    def check_intact(self, *_: object) -> None:
+        """After an end that has bypassed the guard, each further statement could commit by itself."""
+        if self.status() == IDLE:
+            self.guard.fail(transaction_ended(self.database, EARLY_END))
 
-    async def close_bracket(self, *then: str) -> int:
-        with self.bracket.closing(*then) as statements:
-            return await self.execute(statements)
+    async def close_bracket(self, *then: str, first: str = RELEASE) -> int:
+        was_bracketed, self.guard.is_bracketed, self.is_watched = self.guard.is_bracketed, False, False
+        try:
+            return await self.execute("; ".join([*[first] * was_bracketed, *then]))
+        except Exception as error:
+            if sqlstate_of(error) in (NO_TRANSACTION, NO_SAVEPOINT):
+                self.ended = transaction_ended(self.database, EARLY_END)
+            if sqlstate_of(error) != IN_FAILED_TRANSACTION:
+                raise
+            self.guard.is_bracketed = was_bracketed
+            raise statement_failed(self.database) from error
+
+    def note_status(self) -> int:
+        if (status := self.status()) == IDLE and self.is_watched:
+            self.ended = transaction_ended(self.database, EARLY_END)
+        return status
 
     async def verify(self) -> None:
-        status = self.status()
-        if self.bracket.needs_closing(status):
+        status = self.note_status()
+        report_mixed([self.ended])
+        if status == FAILED:
+            raise statement_failed(self.database)
+        if status not in (IDLE, IN_TRANSACTION):
             await self.close_bracket("SELECT")
         self.unused = status == IDLE
 
@@ -192,19 +127,26 @@ class PostgresqlBranch(OpenBranch):
         return self.guard.saw_write or await self.close_bracket(rules.HAS_ONLY_READ) != 1
 
     async def commit(self) -> None:
-        if self.bracket.open:
+        if self.guard.is_bracketed and self.tracks_transaction and self.has_company:
             await self.close_bracket()
         try:
+            if self.guard.is_bracketed and not self.tracks_transaction:
+                await self.close_bracket("COMMIT")
+            self.guard.is_bracketed = self.is_watched = False
             await self.leave(True)
         except Exception as error:
-            check_rejected(self.database, error, self.is_closed())
+            if not isinstance(error, Aborted):
+                check_rejected(self.database, error, self.status() == CLOSED)
             raise
         self.begun = False
 
-    def accept(self, fresh: Branch) -> None:
+    async def accept(self, fresh: Branch) -> None:
         if is_xa(fresh):
             advice = "; with AsyncClient.atomic(), use the transaction's sql() there" * self.is_async
             raise TypeError(f"{wrong_kind(self.database, fresh)}{advice}")
+        if not self.guard.first_used and self.tracks_transaction and self.has_company and await self.has_written():
+            raise RuntimeError(f"{self.database}: the block has written through a cursor that Assent cannot see; "
+                               "create the client before you connect, or create the cursor inside the block")
         self.branch = fresh
 
     async def detach(self) -> None:
@@ -225,14 +167,13 @@ class PostgresqlBranch(OpenBranch):
         self.has_left = True
 
     async def undo(self) -> None:
-        self.bracket.note_status(self.status())
-        if self.bracket.open:
-            with self.bracket.verifying() as statement:
-                await self.execute(statement)
-        self.ended = self.ended or self.bracket.ended
+        self.note_status()
+        if was_bracketed := self.guard.is_bracketed:
+            with suppress(Exception):  # It succeeds only in the block's own transaction, even if that has failed.
+                await self.close_bracket(*["ROLLBACK"] * (not self.tracks_transaction), first="ROLLBACK TO assent_block")
         if not self.has_left:
             await self.leave()
-        if self.may_be_prepared and not self.bracket.open:
+        if self.may_be_prepared and not was_bracketed:
             await self.roll_back_prepared()
 
     async def roll_back_prepared(self) -> None:

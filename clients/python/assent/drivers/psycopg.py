@@ -1,11 +1,14 @@
 """PostgreSQL branches on the blocking connections of psycopg 2 and 3."""
 
 from contextlib import closing, contextmanager, nullcontext, suppress
+from functools import partial
 from typing import Any, Callable, Iterator, TypeVar
 
-from .branch import Connection, already_in_transaction, driver_connection, is_psycopg, wrong_kind
-from .postgresql import IDLE, IN_TRANSACTION, SAVEPOINT, PostgresqlBranch, begin_statement
-from ..values import Branch
+from ..transport.names import Names
+from .branch import Connection, already_in_transaction, driver_connection
+from .guard import Guard
+from .postgresql import IDLE, IN_TRANSACTION, PostgresqlBranch, begin_statement
+from .screens import Subtransaction, screen_driver, screen_psycopg2
 
 T = TypeVar("T")
 
@@ -36,6 +39,15 @@ def check_idle(database: str, connection: Connection) -> None:
         raise already_in_transaction(database)
 
 
+def guarded_methods(guard: Guard, connection: Connection) -> dict[str, object]:
+    """Screens the cursors of psycopg 2 or 3, and returns the methods that the guard must replace."""
+    if not hasattr(connection, "pgconn"):
+        screen_psycopg2(connection)
+        return guard.refusals("commit", "rollback", "tpc_commit", "tpc_rollback", "tpc_prepare", "reset")
+    screen_driver("psycopg")
+    return guard.refusals("commit", "rollback") | {"transaction": partial(Subtransaction, guard, connection)}
+
+
 class PsycopgBranch(PostgresqlBranch):
     """This class is for psycopg 3. Its subclasses differ mainly in the first three methods."""
 
@@ -50,41 +62,26 @@ class PsycopgBranch(PostgresqlBranch):
     async def end(self, commit: bool) -> None:
         self.connection.commit() if commit else self.connection.rollback()
 
-    async def last_result(self, statements: str) -> Any:
+    async def execute(self, statements: str) -> int:
         with without_own_begin(self.connection) if self.pending_begin else nullcontext():
             cursor = await self.query(self.with_begin(statements))
         while cursor.nextset():
             pass
-        return cursor
-
-    async def execute(self, statements: str) -> int:
-        return int((await self.last_result(statements)).rowcount)
-
-    async def ask(self, *statements: str) -> str:
-        return str((await self.last_result("; ".join(statements))).pgresult.get_value(0, 0), "ascii")
+        return int(cursor.rowcount)
 
     def status(self) -> int:
         return int(self.connection.info.transaction_status)
-
-    def is_closed(self) -> bool:
-        return bool(self.connection.closed)
 
     def check(self) -> None:
         check_idle(self.database, self.connection)
         self.autocommit = self.connection.autocommit
 
     def watch(self) -> None:
-        self.guard.forbid(self.connection, "commit", "rollback")
-        self.guard.screen(self.connection)
+        self.guard.attach(self.connection, guarded_methods(self.guard, self.connection))
 
-    async def enter(self, is_above: bool) -> None:
+    async def enter(self) -> None:
         await self.set_autocommit(False)
         self.pending_begin = begin_of(self.connection)
-
-    async def enter_once(self) -> bool:
-        await self.set_autocommit(True)
-        await self.execute(f"{begin_of(self.connection)}; {self.mark}".removesuffix("; "))
-        return True
 
     async def leave(self, commit: bool = False) -> None:
         await self.end(commit)
@@ -100,18 +97,12 @@ class PsycopgBranch(PostgresqlBranch):
 
 class Psycopg2Branch(PsycopgBranch):
     tracks_transaction = True
-    two_phase = False  # In this mode, the driver refuses commit() and rollback(), which the guard cannot replace.
+    two_phase = False  # In this mode, the driver refuses commit() and rollback(), even if the guard cannot replace them.
 
     async def execute(self, statements: str) -> int:
         with closing(self.connection.cursor()) as cursor:
             cursor.execute(statements)
             return int(cursor.rowcount)
-
-    async def ask(self, *statements: str) -> str:
-        with closing(self.connection.cursor()) as cursor:
-            cursor.execute("; ".join(statements))
-            row = cursor.fetchone()
-            return str(next(iter(row.values())) if isinstance(row, dict) else row[0])
 
     async def end(self, commit: bool) -> None:
         if not self.two_phase:
@@ -124,40 +115,26 @@ class Psycopg2Branch(PsycopgBranch):
             raise
         self.two_phase = False
 
-    async def enter(self, is_above: bool) -> None:
+    async def enter(self) -> None:
         """The driver must send BEGIN itself, in a request of its own, or it would ignore commit() and rollback()."""
-        self.connection.autocommit = False
-        if is_above and not hasattr(self.connection, "__dict__"):
-            await self.enter_once()
-
-    async def enter_again(self, is_above: bool) -> None:
-        await self.end(False)
-        await self.enter(is_above)
-
-    async def enter_once(self) -> bool:
         self.connection.autocommit = False
         self.connection.tpc_begin("assent")
         self.two_phase = True
-        return True
 
-    async def start(self) -> None:
-        """With `one_phase`, a bracket is optional, so it can wait for the first statement that the guard sees."""
-        if self.bracketed and self.name is None and self.distance.is_far:
-            self.bracketed, self.guard.around_first = False, self.with_savepoint
-        await super().start()
-        if self.mark and not self.bracket.open and not self.guard.around_first:
-            self.guard.around_first = lambda execute: execute(self.mark)
+    async def open_bracket(self, statements: str) -> None:
+        """A further request is worthwhile only if it is fast, and if another database depends on this one."""
+        if self.has_company and not self.distance.is_far:
+            return await super().open_bracket(statements)
+        self.guard.around_first = partial(self.with_bracket, statements)
 
-    def with_savepoint(self, execute: Callable[[str], T]) -> T:
+    def with_bracket(self, statements: str, execute: Callable[[str], T]) -> T:
         if self.status() != IN_TRANSACTION:
             return execute("")
-        result = execute(f"{self.mark}{SAVEPOINT}; ")
-        self.bracket.open = True
+        result = execute(f"{statements}; ")
+        self.guard.is_bracketed = True
         return result
 
 
-def psycopg_branch_on(database: str, connection: Connection, branch: Branch, bracketed: bool = True) -> PsycopgBranch:
-    driver = driver_connection(connection)
-    if not is_psycopg(driver):
-        raise wrong_kind(database, branch)
-    return (PsycopgBranch if hasattr(driver, "pgconn") else Psycopg2Branch)(database, connection, branch, bracketed)
+def psycopg_branch_on(database: str, connection: Connection, names: Names, within: float) -> PsycopgBranch:
+    kind = PsycopgBranch if hasattr(driver_connection(connection), "pgconn") else Psycopg2Branch
+    return kind(database, connection, names, within)

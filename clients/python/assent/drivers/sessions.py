@@ -15,6 +15,7 @@ from typing import Any, Callable
 from .. import rules
 from . import marks
 from .branch import Connection, OpenBranch
+from .guard import Guard
 from .libpq import canceller_of
 from .marks import driver_of, driver_of_class
 from ..values import Json
@@ -76,12 +77,7 @@ def keep_mysqlclient_arguments() -> None:
         original(connection, *arguments, **named)
         connection._assent_another = lambda: base(*arguments, **named)
 
-    def change_user(connection: Any, *arguments: object, **named: object) -> object:
-        with suppress(Exception):  # The session keeps its number and its socket, but loses its user locks.
-            marks.known.pop(marks.identify(connection), None)
-        return super(base, connection).change_user(*arguments, **named)
-
-    base.__init__, base.change_user, base._assent_another = initialize, change_user, None
+    base.__init__, base._assent_another = initialize, None
 
 
 class Session:
@@ -89,14 +85,14 @@ class Session:
 
     is_interrupted = False
 
-    def __init__(self, database: str, connection: Connection, branch: OpenBranch | None,
-                 execute: Execute | None) -> None:
-        self.database, self.branch, self.execute = database, branch, execute
+    def __init__(self, connection: Connection, guard: Guard, branch: OpenBranch | None, execute: Execute | None) -> None:
+        self.database, self.guard, self.branch, self.execute = guard.database, guard, branch, execute
         self.driver: Any = marks.unwrapped(connection)
         self.kind = driver_of(self.driver)
-        self.identity = self.number, self.descriptor, self.inode = marks.identify(self.driver)
+        self.number, self.descriptor, self.inode = marks.identify(self.driver)
         self.is_postgresql = self.kind in ("psycopg", "psycopg2", "asyncpg")
         self.canceller = canceller_of(self.driver, self.kind)
+        self.loop = asyncio.get_running_loop() if self.kind == "asyncpg" else None
 
     def is_open(self) -> bool:
         """A framework can close a connection without notice, and another one can then get its descriptor."""
@@ -111,7 +107,7 @@ class Session:
     def describe(self) -> Json:
         name = self.branch.branch.name if self.branch else ""
         entry: Json = {"database": self.database}
-        if mark := marks.known.get(self.identity):
+        if mark := self.guard.mark:
             entry["mark"] = mark
         if marks.is_direct.get(self.database) if self.is_postgresql else mark:
             entry["session"] = self.number
@@ -142,7 +138,7 @@ class Session:
 
     def cancel_if_abandoned(self) -> None:
         """After its read_timeout, a driver only closes its socket, and a waiting statement keeps the block's locks."""
-        if not self.is_postgresql and not self.is_open() and self.identity in marks.known:
+        if not self.is_postgresql and not self.is_open() and self.guard.mark:
             self.cancel_after_close()
 
     def cancel_after_close(self) -> None:
@@ -197,15 +193,17 @@ class Session:
 
     def cancel(self) -> None:
         """PostgreSQL's request has a secret key, and KILL finds only the session with the connection's mark."""
-        driver, kill = self.driver, rules.KILL_MARKED % ("QUERY", marks.known.get(self.identity))
+        driver, kill = self.driver, rules.KILL_MARKED % ("QUERY", self.guard.mark)
         if self.canceller is not None:
             self.canceller.cancel()
-        elif self.kind == "asyncpg":
-            asyncio.run_coroutine_threadsafe(driver._cancel(driver._loop.create_future()), driver._loop).result()
+        elif self.loop is not None:
+            asyncio.run_coroutine_threadsafe(driver._cancel(self.loop.create_future()), self.loop).result()
         elif self.kind in ("psycopg", "psycopg2"):
             request = driver.cancel_safe(timeout=CANCEL_SECONDS) if hasattr(driver, "cancel_safe") else driver.cancel()
             if inspect.iscoroutine(request):
                 asyncio.run(request)
+        elif not self.guard.mark:
+            pass  # The block has sent nothing.
         elif self.execute is not None:
             self.execute(kill)
         elif self.kind == "pymysql":

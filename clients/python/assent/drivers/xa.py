@@ -1,145 +1,205 @@
 """A branch in MariaDB or MySQL."""
 
+import re
 from contextlib import closing, suppress
 from functools import partial
-from typing import Any, Callable
+from typing import Any, Callable, Iterable, Iterator
 
 from .. import rules
+from ..errors import Aborted, Mixed
+from ..transport.names import Name, Names
+from ..values import Branch
 from . import batch, marks
 from .batch import Row, is_among
-from ..distance import Distance
-from .branch import Connection, OpenBranch, already_in_transaction, is_psycopg, is_xa, unknown_commit, wrong_kind
-from ..errors import Mixed
-from ..transport.names import Name
-from ..values import Branch
+from .branch import Connection, OpenBranch, already_in_transaction, is_xa, unknown_commit, wrong_kind
+from .guard import SET_TRANSACTION, Guard
+from .lexer import code_of
+from .screens import screen_driver
 
 XAER_RMFAIL, XAER_OUTSIDE = (1399,), (1400,)  # How the arguments of these errors of MariaDB and MySQL begin.
+LEVEL = re.compile(r"SERIALIZABLE|REPEATABLE\s+READ|READ\s+\w*COMMITTED", re.I)
+UNBUFFERED = 1 << 63  # A driver reports more rows than this, or -1, if it has yet to read them.
 
 
-def is_write(statement: str | bytes) -> bool:
-    start = statement if isinstance(statement, str) else str(statement[:80], "latin-1")
-    return rules.WRITING_STATEMENT.match(start) is not None
+class XaGuard(Guard):
+    """The server itself refuses to end a branch early. This guard notes the locks that a prepare could free."""
 
+    forbids_end = False
+    has_shared_read = False
+    gap_reads = 0
+    exclusive_read = ""  # The last statement, while it counts as a gap read only because its rows are unknown.
+    kept_writes: Mixed | None = None  # The outcome of a rollback after a write to a non-transactional table.
 
-def check_rejected(database: str, error: Exception) -> None:
-    """Raises Unknown unless this error of a one-phase commit proves that nothing has committed."""
-    if not is_among(error, rules.XA_REJECTIONS):
-        raise unknown_commit(database, error) from error
+    def see(self, text: str, connection: Any, parameters: object = None) -> None:
+        self.exclusive_read = ""
+        super().see(text, connection, parameters)
+        if self.entered and (rules.EXCLUSIVE_READ.search(text) or rules.SHARED_READ.search(text)):
+            code = code_of(text, connection)
+            self.has_shared_read |= bool(rules.SHARED_READ.search(code))
+            if rules.EXCLUSIVE_READ.search(code) and not rules.SKIPPING_READ.search(code):
+                self.gap_reads += 1
+                self.exclusive_read = "" if rules.RANGE_READ.search(code) else code
 
+    def note_rows(self, rows: int | None) -> None:
+        if rows is not None:
+            self.gap_reads -= rows == 1 or 1 < rows < UNBUFFERED and bool(rules.LISTING_READ.search(self.exclusive_read))
+            self.exclusive_read = ""
 
-def start(connection: Connection, name: str, has_compounds: bool, counts_writes: bool,
-          distance: Distance) -> list[Row]:
-    """Begins a branch. If that needs no further request, it can return the session's counts of writes."""
-    counts_writes = counts_writes and (has_compounds or batch.is_possible(connection, distance))
-    with marks.taking(connection) as first:
-        statements = [*first, f"XA START '{name}'", *[rules.COUNT_WRITES] * counts_writes]
-        if has_compounds and len(statements) > 1:
-            statements = [f"BEGIN NOT ATOMIC {'; '.join(statements)}; END"]
-        return list(batch.run(connection, statements, distance))
+    def note_error(self, warnings: Iterable[Row]) -> None:
+        if self.exclusive_read:
+            self.note_rows(1)
+        if any(int(row[1]) in rules.INCOMPLETE_ROLLBACK for row in warnings or ()):
+            self.violation = self.note_kept_writes()
+
+    def note_kept_writes(self) -> Mixed:
+        self.kept_writes = Mixed({"reason": "NOT_TRANSACTIONAL",
+                                  "message": f"{self.database}: the block was rolled back, except for any writes to "
+                                             "non-transactional tables. Check those tables, and convert them to InnoDB"})
+        return self.kept_writes
 
 
 class XaBranch(OpenBranch):
     """MariaDB and MySQL themselves refuse to begin inside a transaction, and to commit inside a branch."""
 
-    def __init__(self, database: str, connection: Connection, branch: Branch | Name, has_compounds: bool) -> None:
-        if isinstance(branch, Name):
-            self.derived, branch = branch, Branch(branch.text, [f"XA START '{branch.text}'"], [])
-        super().__init__(database, connection, branch)
-        self.has_compounds = has_compounds
-        self.counts_writes = False  # Whether it is worth finding out that the branch has only read.
-        self.observed = 0  # The number of statements that observe() has seen, beginning with XA START.
-        self.writes_before: list[Any] = []
-        self.idle = False  # Whether XA END has run.
+    guard: XaGuard
+    new_guard = XaGuard
+    derived: Name | None = None
+    is_lazy = False  # Whether XA START waits for the first statement. That needs a blocking driver.
+    level = ""  # The isolation level, if the package has set it, or has seen the block do that.
+    keeps_locks = False  # Whether an earlier attempt has needed SERIALIZABLE.
+    has_company: Callable[[], bool] = bool  # Whether it is worth finding out that the branch has only read.
+    writes_before: list[Row] | None = None
+    has_started = False
+    idle = False  # Whether XA END has run.
+
+    def __init__(self, database: str, connection: Connection, names: Names, within: float) -> None:
+        super().__init__(database, connection, names, within)
+        self.driver = marks.unwrapped(self.connection)
+
+    def derive_name(self) -> None:
+        """It may wait for the gateway."""
+        if self.derived is None:
+            self.derived = self.names.derive(self.database, self.within)
+            self.branch = Branch(self.derived.text, [f"XA START '{self.derived.text}'"], [])
 
     async def start(self) -> None:
-        if is_psycopg(self.connection):
-            raise wrong_kind(self.database, self.branch)
-        self.begun = True
-        can_postpone = hasattr(self.connection, "affected_rows")
-        counts_at_once = self.distance.is_far or marks.driver_of(self.connection) != "pymysql"
+        self.open()
+
+    def open(self) -> None:
+        screen_driver(kind := marks.driver_of(self.driver))
+        if kind is None or not hasattr(self.driver, "show_warnings"):
+            raise TypeError(f"Assent cannot see the statements of {self.database}; use psycopg, PyMySQL or mysqlclient")
+        self.begun, self.unused = True, self.driver is self.connection
+        if not self.is_lazy:
+            self.start_xa(self.has_company() and (self.distance.is_far or not self.unused))
+        self.guard.before = self.before
+        self.guard.attach(self.driver, self.guard.refusals("commit", "rollback", "connect", "begin") | (
+            {"ping": self.ping} if self.unused else {}))
+
+    def ping(self, *_: object, **__: object) -> None:
+        """It must not reconnect."""
+        with self.guard.paused():
+            self.execute("DO 0")
+
+    def start_xa(self, counts_writes: bool) -> None:
+        self.derive_name()
+        self.guard.mark = marks.new_mark()
+        statements = [*[rules.KEEP_LOCKS] * self.keeps_locks, rules.TAKE_MARK % self.guard.mark, *self.branch.begin]
+        self.level = "SERIALIZABLE" if self.keeps_locks else self.level
+        self.has_started = True
         try:
-            self.writes_before = start(self.connection, self.branch.name, self.has_compounds,
-                                       self.counts_writes and counts_at_once, self.distance)
+            rows = list(self.run(*statements, *[rules.COUNT_WRITES] * counts_writes))
         except Exception as error:
-            if error.args[:1] in (XAER_RMFAIL, XAER_OUTSIDE):
-                self.begun = False
+            if error.args[:1] in (XAER_RMFAIL, XAER_OUTSIDE, (1568,)):
+                self.has_started = False
+                self.execute(rules.RELEASE_MARK % self.guard.mark)
                 raise already_in_transaction(self.database) from error
             raise
-        self.session = self.current_session()  # The driver may have reconnected for these statements.
-        self.adopt()
-        if self.counts_writes and can_postpone:
-            self.guard.replace(self.connection, query=partial(self.observe, self.connection.query))
-            self.observed = 1
-        if self.counts_writes and not self.is_empty():
-            self.count_writes()
+        self.writes_before = rows if counts_writes else None
+        if not self.is_lazy:
+            self.session = self.current_session()  # The driver may have reconnected for these statements.
 
-    def observe(self, send: Callable[..., object], statement: str | bytes, *arguments: Any, **options: Any) -> object:
-        """Postpones the count until the block's first statement, which often makes it unnecessary."""
-        is_first = self.is_empty()
-        self.observed += 1
-        self.guard.saw_write = self.guard.saw_write or is_write(statement)
-        if is_first:
-            self.count_writes()
-        return send(statement, *arguments, **options)
-
-    def is_empty(self) -> bool:
-        """The driver's count of rows reveals a statement that has bypassed observe(). Only PyMySQL keeps it."""
-        return self.observed == 1 and not self.connection.affected_rows()
+    def before(self, statement: str, _: object) -> None:
+        """Postpones the begin and the count until the first statement, which often makes the count unnecessary."""
+        if not self.has_started and SET_TRANSACTION.fullmatch(statement):  # The servers accept it only before the begin.
+            self.level = "-".join(found[0].upper().split()) if (found := LEVEL.search(statement)) else self.level
+            return
+        self.guard.before = None
+        if self.unused:
+            self.unused, self.guard.is_paused = False, True
+            try:
+                counts_writes = self.has_company() and not rules.WRITING_STATEMENT.match(statement)
+                if not self.has_started:
+                    self.start_xa(counts_writes)
+                elif counts_writes and self.writes_before is None:
+                    self.writes_before = self.rows(rules.COUNT_WRITES)
+            except Exception as error:
+                self.guard.before = partial(self.guard.fail, error)
+                self.guard.fail(error)
+            finally:
+                self.guard.is_paused = False
 
     def execute(self, *statements: str) -> None:
+        if self.driver is self.connection and statements[0].startswith(("XA ", "DO ")) and not statements[1:]:
+            self.driver.query(statements[0])  # This is faster than a cursor.
+            return
         with closing(self.connection.cursor()) as cursor:
             for statement in statements:
                 cursor.execute(statement)
 
-    def adopt(self) -> None:
-        """Takes charge of the branch after its XA START."""
-        self.begun = True
-        self.guard.forbid(self.connection, "commit", "rollback", "connect")
-        self.guard.replace(self.connection, ping=lambda *_, **__: self.execute("DO 0"))  # It must not reconnect.
+    def run(self, *statements: str) -> Iterator[Row]:
+        """Sends the statements in one request if it can. The server skips those after an error."""
+        if "compound" in self.distance.members:
+            return batch.through_cursor(self.connection, f"BEGIN NOT ATOMIC {'; '.join(statements)}; END")
+        return batch.run(self.connection, statements, self.distance)
 
     def rows(self, query: str) -> list[Row]:
         return list(batch.through_cursor(self.connection, query))
-
-    def count_writes(self) -> None:
-        """Unless this call precedes the block's statements, the branch counts as one that has written."""
-        if not self.guard.saw_write and not self.writes_before:
-            self.writes_before = self.rows(rules.COUNT_WRITES)
 
     async def verify(self) -> None:
         """XA END does that, on every path to a commit."""
 
     async def has_written(self) -> bool:
-        if self.guard.saw_write:
-            return True
-        if not self.is_empty() and (not self.writes_before or self.rows(rules.COUNT_WRITES) != self.writes_before):
-            return True
+        return self.guard.saw_write or self.writes_before is None or self.rows(rules.COUNT_WRITES) != self.writes_before
+
+    async def verify_reader(self) -> None:
         self.end()
-        return False
 
     def end(self) -> None:
-        if not self.idle:
+        if self.has_started and not self.idle:
             self.execute(f"XA END '{self.branch.name}'")
             self.idle = True
 
     async def commit(self) -> None:
         self.end()
         try:
-            self.execute(f"XA COMMIT '{self.branch.name}' ONE PHASE")
+            if self.has_started:
+                list(self.run(f"XA COMMIT '{self.branch.name}' ONE PHASE", rules.RELEASE_MARK % self.guard.mark))
         except Exception as error:
-            check_rejected(self.database, error)
+            if not is_among(error, rules.XA_REJECTIONS):  # Only these errors prove that nothing has committed.
+                raise unknown_commit(self.database, error) from error
             raise
         self.begun = False
 
-    def accept(self, fresh: Branch) -> None:
+    async def accept(self, fresh: Branch) -> None:
         if not is_xa(fresh):
             raise wrong_kind(self.database, fresh)
+        if not self.has_started:
+            self.start_xa(False)
+        assert self.derived is not None
         self.template.check(self.database, self.derived)
+        guard = self.guard
+        if (guard.has_shared_read or guard.gap_reads) and not self.template.members.get("keeps_locks"):
+            level = self.level or self.rows(rules.SESSION_ISOLATION)[0][0]
+            if level != "SERIALIZABLE" and (guard.has_shared_read or level == "REPEATABLE-READ"):
+                raise Aborted({"reason": "LOCK_NOT_KEPT", "repeatable": True,
+                               "message": rules.LOCK_ADVICE % self.database})
 
     async def detach(self) -> None:
         statements = self.template.prepare(self.branch.name, self.id, self.overlaps)
         try:
-            for _ in batch.run(self.connection, statements, self.distance):
-                self.note_kept_writes()
+            for _ in self.run(*statements, rules.RELEASE_MARK % self.guard.mark):
+                self.ended = self.guard.note_kept_writes()
         except Exception as error:
             self.rejected = is_among(error, rules.XA_REJECTIONS + rules.JOURNAL_REJECTIONS)
             if self.overlaps and not (self.rejected and len(statements) == 1):
@@ -159,31 +219,24 @@ class XaBranch(OpenBranch):
         self.hold_socket()
         self.disconnect()  # In mysqlclient, close() would make the application's own close() fail.
 
-    def note_kept_writes(self) -> None:
-        self.ended = Mixed({"reason": "NOT_TRANSACTIONAL",
-                            "message": f"{self.database}: the block was rolled back, except for any writes to "
-                                       "non-transactional tables. Check those tables, and convert them to InnoDB"})
-
-    def execute_rollback(self, statement: str) -> None:
-        self.execute(statement)
-        connection = self.connection
-        count = connection.warning_count() if hasattr(connection, "warning_count") else getattr(
-            getattr(connection, "_result", None), "warning_count", 1)
-        warnings = self.rows("SHOW WARNINGS") if count else []
-        if any(int(row[1]) in rules.INCOMPLETE_ROLLBACK for row in warnings):
-            self.note_kept_writes()
-
     async def undo(self) -> None:
+        if not self.has_started:
+            return
         roll_back = f"XA ROLLBACK '{self.branch.name}'"
         may_be_detached = self.needs_rest()
         if not self.has_prepared:
             with suppress(Exception):
-                self.execute(f"XA END '{self.branch.name}'")
+                list(self.run(rules.RELEASE_MARK % self.guard.mark, f"XA END '{self.branch.name}'"))
                 may_be_detached = False
         if may_be_detached and await self.withdraw(self):
             return
         try:
-            self.execute_rollback(roll_back)
+            self.execute(roll_back)
+            connection = self.connection
+            if connection.warning_count() if hasattr(connection, "warning_count") else getattr(
+                    getattr(connection, "_result", None), "warning_count", 1):
+                self.guard.note_error(self.rows("SHOW WARNINGS"))
+                self.ended = self.ended or self.guard.kept_writes
         except Exception as error:
             if error.args[:1] != XAER_OUTSIDE or not self.may_be_prepared:
                 raise

@@ -1,18 +1,18 @@
 """Branches for SQLAlchemy's asyncio engines, which call blocking code in a greenlet that can wait for coroutines."""
 
 import asyncio
-from typing import Awaitable, Callable, Collection, TypeVar, cast
+from typing import Any, Awaitable, Callable, Collection, TypeVar, cast
 
 from sqlalchemy.util import concurrency
 
 from ..drivers.aio import AsyncpgBranch, AsyncPsycopgBranch, uninterrupted
 from ..block.background import AsyncBackground, Task
 from ..drivers.steps import Step, run
-from ..client import Client
+from ..block.base import BaseClient
 from ..drivers.branch import Connection, OpenBranch, is_psycopg
 from ..errors import Error
 from ..drivers.sessions import Execute
-from ..values import Branch
+from ..transport.names import Names
 
 T = TypeVar("T")
 
@@ -21,7 +21,7 @@ def wait_for(step: Awaitable[T]) -> T:
     return cast(T, (getattr(concurrency, "await_", None) or concurrency.await_only)(step))  # SQLAlchemy 2.1 renamed it.
 
 
-def in_thread(client: Client, call: Callable[[], T]) -> T:
+def in_thread(client: BaseClient, call: Callable[[], T]) -> T:
     return wait_for(client._threads.call(call))
 
 
@@ -46,25 +46,25 @@ class GreenletBackground(AsyncBackground):
 class AdaptedAsyncpgBranch(AsyncpgBranch):
     """Shares its transaction with SQLAlchemy's adapter, which would otherwise begin another."""
 
-    def __init__(self, database: str, adapter: Connection, branch: Branch) -> None:
-        super().__init__(database, adapter.driver_connection, branch)
+    def __init__(self, database: str, adapter: Connection, names: Names, within: float) -> None:
+        super().__init__(database, adapter.driver_connection, names, within)
         self.adapter = adapter
 
-    async def enter(self, is_above: bool) -> None:
+    async def enter(self, **_: Any) -> None:
         adapter = self.adapter
-        self.begin_later(adapter.isolation_level, adapter.readonly, adapter.deferrable)
+        await super().enter(isolation=adapter.isolation_level, readonly=adapter.readonly, deferrable=adapter.deferrable)
         adapter._transaction = self.transaction
         if hasattr(adapter, "_started"):  # SQLAlchemy 2.0 has it.
             adapter._started = True
 
-    async def leave(self, commit: bool = False) -> None:
+    async def end(self, commit: bool) -> None:
         await concurrency.greenlet_spawn(self.adapter.commit if commit else self.adapter.rollback)
 
 
-def adapted_branch_on(database: str, adapter: Connection, branch: Branch, bracketed: bool) -> OpenBranch:
+def adapted_branch_on(database: str, adapter: Connection, names: Names, within: float) -> OpenBranch:
     if is_psycopg(adapter.driver_connection):
-        return AsyncPsycopgBranch(database, adapter.driver_connection, branch, bracketed)
-    return AdaptedAsyncpgBranch(database, adapter, branch)
+        return AsyncPsycopgBranch(database, adapter.driver_connection, names, within)
+    return AdaptedAsyncpgBranch(database, adapter, names, within)
 
 
 def wait_for_step(open: OpenBranch, step: Step[T]) -> T:

@@ -16,76 +16,116 @@ from sqlalchemy import Connection, Engine, Pool, __version__, event
 from sqlalchemy.exc import IllegalStateChangeError, OperationalError
 from sqlalchemy.orm import Session, SessionTransaction
 
+from .. import rules
 from ..aio import AsyncClient
 from ..block.atomic import Atomic
 from ..block.core import WITHIN_SECONDS
-from ..drivers.steps import Step, run
+from ..block.nesting import enclosing, refuse_inside, refuse_write, scope
+from ..block.retry import note_begin, note_foreign
 from ..client import Client
 from ..drivers.branch import OpenBranch
-from ..errors import Error, Unknown
-from ..block.nesting import current_scope, scope
-from ..block.retry import note_begin, note_foreign
+from ..drivers.guard import tick
+from ..drivers.marks import driver_of, unwrapped
+from ..drivers.screens import screen_drivers, screen_psycopg2, sentries
 from ..drivers.sessions import Execute, execute_and_close, warn_once
+from ..drivers.steps import Step, run
+from ..errors import Aborted, Error, Unknown
 from .aio import GreenletBackground, adapted_branch_on, in_loop, in_thread, run_uninterrupted, wait_for_step
-from .snapshots import AsyncSessionSnapshot, read_session, watch_reads
-from ..drivers.xa import is_write
+from .snapshots import AsyncSessionSnapshot, read_session, reading, watch_reads
 
 if TYPE_CHECKING:
     from sqlalchemy.ext.asyncio import AsyncEngine, AsyncSession
 
 T = TypeVar("T")
+REMEDY = "use the block's own session, for example through assent.sqlalchemy.atomic()"
 
-
-@dataclass
-class Member:
-    """A branch and the transaction that decides it, which is its own until a session claims the branch."""
-
-    branch: OpenBranch
-    txn: SessionAtomic
-
-
-members: WeakKeyDictionary[Connection, Member] = WeakKeyDictionary()
-transactions: WeakKeyDictionary[SessionTransaction, SessionAtomic] = WeakKeyDictionary()
-unenlisted: WeakKeyDictionary[SessionTransaction, str] = WeakKeyDictionary()
-"""The URL of an engine that the session uses although Assent cannot commit it."""
-binding: WeakSet[SessionTransaction] = WeakSet()
-"""The transactions whose prepare() the application has called, and which therefore do not commit in one phase."""
+members: WeakKeyDictionary[Connection, tuple[SessionAtomic, OpenBranch]] = WeakKeyDictionary()
+roots: WeakKeyDictionary[SessionTransaction, Root] = WeakKeyDictionary()
+savepoints: WeakKeyDictionary[SessionTransaction, int] = WeakKeyDictionary()
+"""The time at which each nested transaction has begun."""
 last_prepared: WeakKeyDictionary[Any, ref[SessionAtomic]] = WeakKeyDictionary()
 """The transaction that each thread or task has prepared last."""
 databases: WeakKeyDictionary[Client, dict[str, ref[Engine]]] = WeakKeyDictionary()
-in_session: ContextVar[bool] = ContextVar("assent_in_session", default=False)
-"""Whether a session is beginning a connection's transaction, which it announces only afterwards."""
+beginning: ContextVar[Root | None] = ContextVar("assent_beginning", default=None)
+"""The transaction that is taking a connection, which it announces only afterwards."""
+
+
+class Root:
+    """A session's outermost transaction. It is a block from begin() on, or else from its first write."""
+
+    txn: SessionAtomic | None = None  # It exists from the first branch or operation on.
+    refusal: BaseException | None = None
+    unenlisted = ""  # The URL of an engine that the session needs to commit, although Assent cannot do that.
+    is_binding = False  # Whether the application has called prepare(), and so rules out a one-phase commit.
+    is_foreign = False  # Whether it has only connections that Assent does not commit.
+
+    def __init__(self, own: SessionTransaction) -> None:
+        self.own: Any = ref(own)
+
+    def _is_open(self) -> bool:
+        if (own := self.own()) is None or own.session.get_transaction() is not own:
+            return False
+        if self.txn is not None:
+            return self.txn._is_open()
+        binds = binds_of(own.session)
+        return own.is_active and not self.is_foreign and (not binds or any(map(is_enlisted, binds.values())))
+
+    def _fail(self, error: BaseException) -> None:
+        self.refusal = self.refusal or error
+
+    def attach(self, txn: SessionAtomic, for_keys: bool = False) -> SessionAtomic:
+        self.txn, txn._root = txn, self
+        if for_keys:
+            self.own()._connections[Keys] = (keys := Keys(txn), keys, True, False)
+        return txn
+
+    def check_engines(self, *, is_writing: bool = False) -> None:
+        txn = self.txn
+        if self.unenlisted and txn and (is_writing or self.own().session.twophase or not txn.empty or any(
+                open.guard.entered for open in txn._branches)):
+            self._fail(error := RuntimeError(f"the session also uses {self.unenlisted}, which is not enlisted with "
+                                             "Assent; enlist it, or give it a session of its own"))
+            raise error
 
 
 class SessionAtomic(Atomic):
-    _prepared = False
-    _root: ref[SessionTransaction] | None = None
+    _root: Root
 
     def __init__(self, client: Client, is_async: bool) -> None:
         super().__init__(client)
-        self._is_async = is_async
+        self._is_async, self._databases = is_async, databases.get(client, ())
         self._watch.translate = translated
         self._connections: list[ref[Connection]] = []
         self._asked: WeakSet[Connection] = WeakSet()  # SQLAlchemy has asked these to prepare.
+
+    def _note_write(self) -> None:
+        try:
+            super()._note_write()
+            refuse_inside("the write of a second session", REMEDY, self._root)
+        except RuntimeError as error:
+            self._root._fail(error)
+            raise
+        self._root.check_engines(is_writing=True)
+        if scope.get().block is not self._root:
+            scope.set(scope.get()._replace(block=self._root))
 
     def _join(self, connection: Connection, branch: OpenBranch) -> None:
         self._is_async |= connection.dialect.is_async
         if self._is_async:
             self._background = GreenletBackground()
-        self._branches.append(branch)
+        self._add(branch)
         self._connections.append(ref(connection))
-        self._watch.add(branch.database, branch.connection, branch, apart_from(connection.engine))
+        self._watch.add(branch.connection, branch.guard, branch, apart_from(connection.engine))
 
     def _is_running(self) -> bool:
         """A session has no connection before its first flush, or after one that has failed."""
-        root = self._root() if self._root else None
-        return root is not None and root.session.get_transaction() is root or super()._is_running()
+        return (own := self._root.own()) is not None and own.session.get_transaction() is own
 
     def _awaits_commit(self) -> bool:
         """SQLAlchemy calls no rollback for a connection that it has invalidated."""
         alive = [each is not None and not each.invalidated and not each.closed
                  for each in (reference() for reference in self._connections)]
-        return self._prepared and not self._sent and all(alive)
+        return self._state in ("ending", "preparing") and all(alive)
 
     async def _wait(self, call: Callable[[], T]) -> T:
         return in_thread(self._client, call) if self._is_async else call()
@@ -106,34 +146,40 @@ class SessionAtomic(Atomic):
         if len(self._asked) >= len(self._connections):
             self._prepare()
 
-    def _prepare(self, for_commit: bool = False) -> None:
+    def _prepare(self) -> None:
         """Prepares all branches at the first call.
 
         It refuses a caller that acts as a transaction manager, because each transaction has its own decision.
         """
-        if self._prepared:
+        if self._state in ("failed", "mixed"):
+            raise self._failure or Aborted({"reason": "ROLLED_BACK", "message": "a connection of the session has "
+                                            "already been rolled back; call the session's rollback()"})
+        if not self._is_open():
             return
-        root = self._root() if self._root else None
-        refuse_unenlisted(root)
         caller = asyncio.current_task() if self._is_async else threading.current_thread()
         other = last_prepared[caller]() if caller in last_prepared else None
-        if other is not None and other._awaits_commit():
-            raise RuntimeError("another session is already prepared, and two sessions cannot commit atomically; "
-                               "use one session with `binds` for all engines")
         try:
-            self._run(self._prepare_all(not for_commit and (root is None or root in binding)))
-        except BaseException:
+            if other is not None and other._awaits_commit():
+                raise RuntimeError("another session is already prepared, and two sessions cannot commit atomically; "
+                                   "use one session with `binds` for all engines")
+            self._root.check_engines()
+            self._failure = self._failure or self._root.refusal
+            self._run(self._prepare_all(self._root.is_binding))
+        except BaseException as error:
+            self._fail(error)
             self._abandon(*self._branches)  # SQLAlchemy closes a connection after a cancellation.
             raise
-        last_prepared[caller], self._prepared = ref(self), True
+        last_prepared[caller] = ref(self)
 
     def _finish(self) -> None:
+        self._prepare()
         self._run(self._decide())
 
     def _abandon(self, *branches: OpenBranch) -> None:
-        self._prepared = False
         if any(open.begun for open in branches):
-            self._run(self._roll_back(*branches))
+            self._run(self._roll_back(list(branches)))
+        else:
+            run(self._roll_back([]))
         self._watch.remove(open.connection for open in branches)
 
 
@@ -154,7 +200,7 @@ def apart_from(engine: Engine) -> Execute:
 
 def explain_interrupt(context: Any) -> None:
     if context.connection is not None and (member := members.get(context.connection)) is not None:
-        member.txn._watch.explain(context.original_exception)
+        member[0]._watch.explain(context.original_exception)
 
 
 @contextmanager
@@ -193,92 +239,80 @@ class Keys:
     close = invalidate = rollback
 
 
-def attach(root: SessionTransaction, txn: SessionAtomic) -> None:
-    transactions[root], txn._root = txn, ref(root)
-
-
-def attach_with_keys(root: SessionTransaction, txn: SessionAtomic) -> None:
-    attach(root, txn)
-    keys = Keys(txn)
-    root._connections[Keys] = (keys, keys, True, False)
-
-
 @dataclass
 class TwoPhase:
     """Replaces the two-phase methods of one engine's dialect.
 
-    With `one_phase`, a connection outside any session keeps the dialect's own methods, xids and recovery.
+    A connection outside any session keeps the dialect's own methods, xids and recovery.
     """
 
     client: Client
     database: str
     within: float
 
-    def branch_on(self, connection: Connection, txn: SessionAtomic) -> OpenBranch:
-        is_adapted = connection.dialect.is_async and connection.dialect.name == "postgresql"
-        return run(txn._branch_on(self.database, connection.connection.dbapi_connection, self.within, bracketed=False,
-                                  counts_writes=len(databases[self.client]) > 1,
-                                  make=adapted_branch_on if is_adapted else None))
-
     def do_begin_twophase(self, connection: Connection, xid: object) -> None:
         members.pop(connection, None)
-        if self.client._one_phase and not in_session.get():
+        if (root := beginning.get()) is None:
             type(connection.dialect).do_begin_twophase(connection.dialect, connection, xid)
             return
-        txn = SessionAtomic(self.client, connection.dialect.is_async)
-        branch = self.branch_on(connection, txn)
+        is_async = connection.dialect.is_async
+        txn = root.txn or root.attach(SessionAtomic(self.client, is_async))
+        has_company = len(databases[self.client]) > 1 and len(set(binds_of(root.own().session).values())) != 1
+        txn._is_async |= is_async
+        make = adapted_branch_on if is_async and connection.dialect.name == "postgresql" else None
+        branch = run(txn._branch_on(self.database, connection.connection.dbapi_connection, self.within,
+                                    has_company and connection.dialect.driver != "psycopg2", make, not is_async))
         branch.errors = partial(errors_of, ref(connection))
         txn._join(connection, branch)
         try:
             txn._run(txn._step(branch, branch.begin()))
         except BaseException:
-            txn._abandon(branch)
+            txn._branches.remove(branch)
+            txn._connections.pop()
+            txn._run(txn._undo([branch]))
             raise
-        members[connection] = connection.info["assent"] = Member(branch, txn)
+        members[connection] = connection.info["assent"] = txn, branch
 
     def do_prepare_twophase(self, connection: Connection, xid: object) -> None:
         if connection in members:
-            members[connection].txn._ask(connection)
+            members[connection][0]._ask(connection)
         else:
             type(connection.dialect).do_prepare_twophase(connection.dialect, connection, xid)
 
     def is_native(self, connection: Connection, xid: object, recover: bool) -> bool:
-        if recover and (not self.client._one_phase or is_assents(xid)):
+        if recover and is_assents(xid):
             raise RuntimeError("Assent finishes the prepared transactions of this engine; see `assent indoubt`")
         return recover or connection not in members
 
     def do_recover_twophase(self, connection: Connection) -> list[Any]:
         xids = type(connection.dialect).do_recover_twophase(connection.dialect, connection)
-        return [xid for xid in xids if not (self.client._one_phase and is_assents(xid))]
+        return [xid for xid in xids if not is_assents(xid)]
 
     def do_rollback_twophase(self, connection: Connection, xid: object, is_prepared: bool = True,
                              recover: bool = False) -> None:
         if self.is_native(connection, xid, recover):
             type(connection.dialect).do_rollback_twophase(connection.dialect, connection, xid, is_prepared, recover)
             return
-        member = members.pop(connection)
-        member.txn._abandon(member.branch)
-        if member.txn._watch.is_doomed and not member.branch.undone:
+        txn, branch = members.pop(connection)
+        txn._abandon(branch)
+        if txn._watch.is_doomed and not branch.undone:
             connection.invalidate()  # The interrupt has ended it, and the pool would log its failure to reset it.
 
     def do_commit_twophase(self, connection: Connection, xid: object, is_prepared: bool = True,
                            recover: bool = False) -> None:
-        """A session prepares all its connections before it commits one, so the first commit decides for all."""
+        """The commit of a session's first connection decides for all."""
         if self.is_native(connection, xid, recover):
             type(connection.dialect).do_commit_twophase(connection.dialect, connection, xid, is_prepared, recover)
             return
-        member = members.pop(connection)
+        txn, branch = members.pop(connection)
         try:
-            if not is_prepared and len(member.txn._branches) > 1:
-                raise RuntimeError("this connection's session has further branches; commit all connections together")
-            if not is_prepared:
-                member.txn._prepare(for_commit=True)
-            member.txn._finish()
+            if (own := txn._root.own()) is None or own.is_active:
+                raise RuntimeError("this connection belongs to a session; commit all connections together")
+            txn._finish()
         except BaseException:
-            member.txn._abandon(member.branch)
+            txn._abandon(branch)
             raise
-        root = member.txn._root() if member.txn._root else None
-        if root is not None and root._connections[connection][3]:  # The session is about to close the connection.
+        if own._connections[connection][3]:  # The session is about to close the connection.
             connection.close = partial(close_committed, ref(connection))
 
 
@@ -290,16 +324,28 @@ def close_committed(reference: Any) -> None:
     Connection.close(connection)
 
 
-def note_entry(connection: Connection, *_: object) -> None:
-    """A session can take a connection before it needs it, for example to set the isolation level."""
-    if (member := members.get(connection)) is not None:
-        member.txn._enter(member.branch.database)
+def begin(reference: Any) -> Any:
+    """Replaces begin() of a connection, so that a plain session gets a branch unless it has asked for autocommit."""
+    connection = reference()
+    if beginning.get() is not None and not connection.in_transaction():
+        driver = connection.connection.dbapi_connection
+        if not (unwrapped(driver).get_autocommit() if connection.dialect.name != "postgresql" else driver.autocommit):
+            return connection.begin_twophase()
+    return Connection.begin(connection)
 
 
-def note_write(connection: Connection, cursor: Any, statement: str, *_: object) -> None:
-    """The guard sees the statements of blocking drivers by itself."""
-    if (member := members.get(connection)) is not None and cursor.rowcount > 0 and is_write(statement):
-        member.branch.guard.saw_write = True
+def note_connection(connection: Connection) -> None:
+    connection.begin = partial(begin, ref(connection))
+
+
+def note_checkout(given: object, *_: object) -> None:
+    sentries[driver := unwrapped(given)] = partial(refuse_write, "a write on another connection of the engine", REMEDY)
+    if driver_of(driver) == "psycopg2":
+        screen_psycopg2(driver)
+
+
+def is_enlisted(bind: Engine | Connection) -> bool:
+    return isinstance(getattr(bind.dialect.do_begin_twophase, "__self__", None), TwoPhase)
 
 
 def is_assents(xid: object) -> bool:
@@ -310,9 +356,9 @@ def roll_back_abandoned(driver: object, record: Any, state: Any) -> None:
     """Ends the branch of a connection that returns to its pool without a commit or a rollback."""
     member = record.info.pop("assent", None) if record is not None else None
     if member is not None and state.asyncio_safe:
-        member.txn._abandon(member.branch)
+        member[0]._abandon(member[1])
     elif member is not None:
-        member.txn._watch.remove([member.branch.connection])
+        member[0]._watch.remove([member[1].connection])
 
 
 def blocking(client: Client | AsyncClient) -> Client:
@@ -345,61 +391,73 @@ def unsupported(why: str) -> RuntimeError:
 
 def enlist(client: Client | AsyncClient, engines: Mapping[str, Engine | AsyncEngine] | None = None, /, *,
            within: float = WITHIN_SECONDS, **named: Engine | AsyncEngine) -> None:
-    """Makes Assent commit the two-phase transactions of these engines, which are given by participant name.
+    """Makes Assent commit the sessions of these engines, which are given by participant name.
 
-    Call it once, before you use the engines. Their other transactions are not affected. `within` is as for
-    Client.atomic().
+    Call it once, before you use the engines. `within` is as for Client.atomic().
     """
     client = blocking(client)
     given = blocking_engines(engines, named)
     check_hooks(given.values())
+    screen_drivers()
     for database, engine in given.items():
         databases.setdefault(client, {})[database] = ref(engine)
         watch_reads(engine, database)
-        if not event.contains(engine, "before_cursor_execute", note_entry):
-            event.listen(engine, "before_cursor_execute", note_entry)
+        if not event.contains(engine, "handle_error", explain_interrupt):
             event.listen(engine, "handle_error", explain_interrupt)
-        if engine.dialect.is_async and not event.contains(engine, "after_cursor_execute", note_write):
-            event.listen(engine, "after_cursor_execute", note_write)
+            event.listen(engine, "engine_connect", note_connection)
+            event.listen(engine, "checkout", note_checkout)
         replacement = TwoPhase(client, database, within)
         for step in ("begin", "prepare", "rollback", "commit", "recover"):
             setattr(engine.dialect, f"do_{step}_twophase", getattr(replacement, f"do_{step}_twophase"))
     if not event.contains(Session, "after_begin", claim_branch):
         event.listen(Session, "after_begin", claim_branch)
         event.listen(Session, "after_transaction_create", watch_transaction)
+        event.listen(Session, "after_soft_rollback", undo_savepoint)
         event.listen(Pool, "reset", roll_back_abandoned)
 
 
-def watch_transaction(session: Session, root: SessionTransaction) -> None:
+def watch_transaction(session: Session, own: SessionTransaction) -> None:
     """No event precedes a session's BEGIN, or distinguishes a call of prepare() from the first half of commit()."""
-    if not session.twophase or root.parent is not None:
+    if own.nested:
+        savepoints[own] = tick()
+    if own.parent is not None or session in reading:
         return
-    reference: Any = ref(root)
+    root = roots[own] = Root(own)
     note_begin()
-    if root.origin.name == "BEGIN" and enclosing_session() is None:  # One that has begun by itself may never commit.
-        scope.set(current_scope()._replace(session=reference))
+    if own.origin.name == "BEGIN" and enclosing() is None:  # One that has begun by itself may never commit.
+        scope.set(scope.get()._replace(block=root))
 
     def prepare() -> None:
-        binding.add(reference())
-        keeping_errors(SessionTransaction.prepare, reference())
+        root.is_binding = root.own().session.twophase
+        keeping_errors(SessionTransaction.prepare, root.own())
 
     def commit(*arguments: Any, **named: Any) -> None:
+        own = root.own()
         try:
-            keeping_errors(SessionTransaction.commit, root := reference(), *arguments, **named)
+            if root.refusal is not None:
+                raise root.refusal
+            keeping_errors(SessionTransaction.commit, own, *arguments, **named)
         except BaseException:
-            txn = transactions.get(root)
-            if txn is not None and (txn._overlaps or txn._watch.is_doomed) and txn._failure and not txn._sent:
-                root.rollback()  # SQLAlchemy does that after a failed prepare, but has taken this one for the commit.
+            txn = root.txn
+            if own.session.get_transaction() is own and (root.refusal or txn and txn._state == "failed" and (
+                    txn._overlaps or txn._watch.is_doomed)):
+                own.rollback()  # SQLAlchemy does that after a failed prepare, but has taken this one for the commit.
             raise
 
     def connection_for_bind(*arguments: Any, **named: Any) -> Any:
-        token = in_session.set(True)
+        token = beginning.set(root)
         try:
-            return SessionTransaction._connection_for_bind(reference(), *arguments, **named)
+            return SessionTransaction._connection_for_bind(root.own(), *arguments, **named)
         finally:
-            in_session.reset(token)
+            beginning.reset(token)
 
-    root.prepare, root.commit, root._connection_for_bind = prepare, commit, connection_for_bind
+    own.prepare, own.commit, own._connection_for_bind = prepare, commit, connection_for_bind
+
+
+def undo_savepoint(session: Session, nested: SessionTransaction) -> None:
+    """SQLAlchemy sends SAVEPOINT only with the first statement, if there is one."""
+    if nested in savepoints and (own := session.get_transaction()) in roots and (txn := roots[own].txn):
+        txn._undo_since(savepoints.pop(nested))
 
 
 def keeping_errors(method: Callable[..., None], root: SessionTransaction, *arguments: Any, **named: Any) -> None:
@@ -415,25 +473,22 @@ def keeping_errors(method: Callable[..., None], root: SessionTransaction, *argum
     raise hidden
 
 
-def enclosing_session() -> Session | None:
-    root = (reference := current_scope().session) and reference()
-    return root.session if root is not None and root.session.get_transaction() is root else None
-
-
-def binds_of(session: Session) -> tuple[object, ...]:
-    """Returns all that chooses a statement's engine. Before SQLAlchemy 2.1, the map is private."""
+def binds_of(session: Session) -> dict[object, Any]:
+    """Returns the session's engines, the default one under None. Before SQLAlchemy 2.1, the map is private."""
     binds = session.binds if hasattr(session, "binds") else vars(session)["_Session__binds"]
-    return session.bind, dict(binds), type(session).get_bind
+    return {**binds, None: session.bind} if session.bind else dict(binds)
 
 
 def atomic(client: Client | AsyncClient, factory: Any) -> Any:
-    """Returns factory.begin() for a sessionmaker or an async_sessionmaker, unless the code runs inside begin() of a
-    two-phase session. The context manager then yields that session, and an exception fails its transaction.
+    """Returns factory.begin() for a sessionmaker or an async_sessionmaker, unless the code runs inside the transaction
+    of a session. The context manager then yields that session, and an exception fails its transaction.
     """
-    if (outer := enclosing_session()) is None:
+    if not isinstance(root := enclosing(), Root):
         return factory.begin()
+    outer = root.own().session
     is_async = hasattr(factory.class_, "sync_session_class")
-    if binds_of(factory().sync_session if is_async else factory()) != binds_of(outer):
+    inner = factory().sync_session if is_async else factory()
+    if binds_of(inner) != binds_of(outer) or type(inner).get_bind is not type(outer).get_bind:
         raise RuntimeError("the enclosing session has other binds, so the inner block would use the wrong database; "
                            "use one sessionmaker with all binds, or run the block in `with assent.outside():`")
     session = import_module("sqlalchemy.ext.asyncio").async_session(outer) if is_async else outer
@@ -470,37 +525,35 @@ def snapshot(client: Client | AsyncClient, session: Session | AsyncSession,
 def transaction(client: Client | AsyncClient, session: Session | AsyncSession) -> Atomic:
     """Returns the transaction that takes keys and events, and commits when the session's current one does."""
     is_async, session = hasattr(session, "sync_session"), getattr(session, "sync_session", session)
-    if not session.twophase:
-        raise RuntimeError("the session needs twophase=True to commit through Assent")
     if not event.contains(Session, "after_begin", claim_branch):
         raise RuntimeError("call assent.sqlalchemy.enlist() first")
-    root = session.get_transaction() or session.begin()
-    if root not in transactions:
-        attach_with_keys(root, SessionAtomic(blocking(client), is_async))
-    refuse_unenlisted(root)
-    return transactions[root]
+    if (root := roots.get(session.get_transaction() or session.begin())) is None or root.is_foreign and not root.txn:
+        raise RuntimeError("Assent does not commit this session's transaction; enlist its engines before it begins, "
+                           "and use neither autocommit nor a connection that is already in a transaction")
+    txn = root.txn or root.attach(SessionAtomic(blocking(client), is_async), for_keys=True)
+    root.check_engines()
+    return txn
 
 
-def refuse_unenlisted(root: SessionTransaction | None) -> None:
-    if root is not None and root in transactions and root in unenlisted:
-        raise RuntimeError(f"the session also uses {unenlisted[root]}, which is not enlisted with Assent")
-
-
-def claim_branch(session: Session, root: SessionTransaction, connection: Connection) -> None:
-    if not session.twophase or root.parent is not None or connection.in_nested_transaction():  # See rolled_back().
+def claim_branch(session: Session, own: SessionTransaction, connection: Connection) -> None:
+    if (root := roots.get(own)) is None or connection.in_nested_transaction() and root.txn:  # See rolled_back().
         return
-    member = members.get(connection)
-    if member is None and isinstance(getattr(connection.dialect.do_begin_twophase, "__self__", None), TwoPhase):
+    if connection in members:
+        own._connections.pop(Keys, None)
+    elif is_enlisted(connection) and session.twophase:
         connection.invalidate()  # The session keeps the connection, and must not write through it.
         raise unsupported("it has begun a session's transaction without Assent")
-    if member is None:
-        unenlisted[root] = repr(connection.engine.url)  # The representation hides the password.
-        note_foreign()
-    elif root in transactions:
-        member.txn._watch.release()
-        member.txn = transactions[root]
-        member.txn._join(connection, member.branch)
-        root._connections.pop(Keys, None)
     else:
-        attach(root, member.txn)
-    refuse_unenlisted(root)
+        root.is_foreign, url = True, repr(connection.engine.url)  # The representation hides the password.
+        note_foreign()
+
+        def note_write(connection: Connection, _: object, statement: str, *__: object) -> None:
+            if not rules.READING_START.match(statement):
+                root.unenlisted = url
+                root.check_engines()
+
+        if session.twophase:
+            root.unenlisted = url
+        elif own._connections[connection][3]:  # The connection ends with the transaction.
+            event.listen(connection, "before_cursor_execute", note_write)
+    root.check_engines()

@@ -2,7 +2,7 @@
 
 from contextlib import AbstractContextManager, ExitStack, closing, contextmanager
 from typing import Any, Callable, Iterator, Mapping
-from weakref import WeakKeyDictionary, WeakValueDictionary
+from weakref import WeakKeyDictionary, WeakSet, WeakValueDictionary
 
 from sqlalchemy import Connection, Engine, event
 from sqlalchemy.orm import Session, SessionTransaction
@@ -18,6 +18,8 @@ ADVICE = "read through the session of assent.sqlalchemy.snapshot(), or after the
 
 participants: WeakKeyDictionary[Any, str] = WeakKeyDictionary()
 """The participant of each engine's dialect."""
+reading: WeakSet[Session] = WeakSet()
+"""The sessions that are in a snapshot, whose transactions are no blocks."""
 owners: WeakValueDictionary[int, SessionTransaction] = WeakValueDictionary()
 """The transaction that has last used each connection of a driver, by the connection's id()."""
 
@@ -98,7 +100,9 @@ def read_session(client: Client, session: Session, engines: Mapping[str, Engine]
     with ExitStack() as cleanup:
         cleanup.callback(setattr, session, "twophase", session.twophase)
         cleanup.callback(session.rollback)
+        cleanup.callback(reading.discard, session)
         session.twophase = False
+        reading.add(session)
         for database, engine in engines.items():
             watch_reads(engine, database)
         connections = {database: session.connection({"bind": engine}) for database, engine in engines.items()}

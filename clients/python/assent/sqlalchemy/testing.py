@@ -9,10 +9,12 @@ from sqlalchemy.orm import Session, SessionTransaction
 from sqlalchemy.util import greenlet_spawn
 
 from ..aio import AsyncClient
+from ..block.nesting import open_tests
+from ..drivers.screens import sentries
 from ..client import Client
 from ..drivers.branch import OpenBranch
 from ..block.rehearsal import Rehearsal
-from .sessions import SessionAtomic, attach_with_keys, blocking, databases
+from .sessions import SessionAtomic, blocking, databases, roots
 
 
 class Savepoint(NestedTransaction):
@@ -23,11 +25,13 @@ class Savepoint(NestedTransaction):
 
 
 class SessionRehearsal(Rehearsal, SessionAtomic):
-    def _prepare(self, for_commit: bool = False) -> None:
+    def _prepare(self) -> None:
         self._check_commit()
 
     def _finish(self) -> None:
-        self._note_commit()
+        if self._is_open():
+            self._check_commit()
+            self._note_commit()
 
     def _abandon(self, *branches: OpenBranch) -> None:
         pass
@@ -51,6 +55,7 @@ class RolledBack:
     def connection_of(self, engine: Engine) -> Connection:
         if engine.pool not in self.connections:
             connection = self.outer.connection_of(engine) if self.outer else self.undo.enter_context(engine.connect())
+            sentries.pop(connection.connection.driver_connection, None)
             savepoint = connection.begin_nested()  # A session joins a savepoint with one of its own.
             if self.outer:
                 self.undo.callback(savepoint.rollback)
@@ -67,9 +72,9 @@ class RolledBack:
     def watch(self, session: Session, root: SessionTransaction) -> None:
         if root.parent is None and self.scopes()[-1] is self:
             root._connection_for_bind = partial(self.join, root._connection_for_bind)
-            if session.twophase:
+            if root in roots:
                 used_ids = [each.used_ids for each in self.scopes()]
-                attach_with_keys(root, SessionRehearsal(self.client, False)._begin(used_ids))
+                roots[root].attach(SessionRehearsal(self.client, False)._begin(used_ids), for_keys=True)
 
     def scopes(self) -> list[RolledBack]:
         return [each for each in active if each.client is self.client]
@@ -78,6 +83,8 @@ class RolledBack:
         self.outer = next(reversed(self.scopes()), None)
         active.append(self)
         self.undo.callback(active.remove, self)
+        open_tests.add(self)
+        self.undo.callback(open_tests.remove, self)
         event.listen(Session, "after_transaction_create", self.watch)
         self.undo.callback(event.remove, Session, "after_transaction_create", self.watch)
 

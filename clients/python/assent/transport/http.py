@@ -21,7 +21,7 @@ from ..values import Json, as_bytes
 
 PROTOCOL = {"Assent-Protocol": "7", "User-Agent": "assent-python"}
 SILENCE_SECONDS = 25.0  # a gateway answers, or tells a watch its position, within ten
-BRIEF_SECONDS = 0.1  # An exchange waits one second longer than it asks the gateway to.
+BRIEF_SECONDS = 3.0  # A healthy cluster answers in this time, even on a busy machine.
 PROBE_SECONDS = 2.0
 REPORT_PATH, REPORT_SECONDS = "/v1/blocks", 2.0
 ROLLBACK_SECONDS = 1.0  # After this time, the package can roll the branch back by itself.

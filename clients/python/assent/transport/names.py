@@ -4,10 +4,9 @@ import os
 import time
 from collections import defaultdict, deque
 from contextlib import suppress
-from typing import NamedTuple
+from typing import Mapping, NamedTuple
 from urllib.parse import quote
 
-from ..distance import Distance
 from ..errors import Aborted, Error, Refused
 from .http import Transport
 from ..values import Branch, Json
@@ -64,6 +63,18 @@ class Spare(NamedTuple):
     impaired: bool  # Whether a part of the cluster was unavailable.
 
 
+class Distance:
+    """What a client has learned about the way to one database."""
+
+    members: Mapping[str, object] = frozendict()  # Those of the last template.
+    passes_pipelines: bool | None = None
+    """Some proxies close a connection that sends a command before the last has ended. The first attempt shows that."""
+
+    @property
+    def is_far(self) -> bool:
+        return bool(self.members.get("distant"))
+
+
 class Names:
     """Requests branches from the gateway, and derives further names from the last one for a database and timeout."""
 
@@ -85,13 +96,9 @@ class Names:
 
     def receive(self, database: str, within: float | None, answer: Json) -> Spare:
         template = self.last[database, within] = Template(answer["template"], monotonic_ms())
-        self.distances[database].threshold = answer["overlap_ms"] / 1000
+        self.distances[database].members = template.members
         expiry = time.monotonic() + answer["keep_ms"] / 1000
         return Spare(branch_of(answer), template, database, within, expiry, answer.get("impaired", False))
-
-    def has_compounds(self, database: str, within: float) -> bool:
-        """Whether the server is known to take several statements as one."""
-        return (last := self.last.get((database, within))) is not None and "compound" in last.members
 
     def keep(self, spare: Spare) -> None:
         if Transport.redirect is None:  # A sandbox may be replaced at any time.
