@@ -11,7 +11,7 @@ import uuid
 import assent
 import psycopg2
 import pymysql
-from assent.names import Template
+from assent.transport.names import Template
 
 WORK, STEP = os.environ["WORK"], sys.argv[2]
 usual = Template.prepare

@@ -31,6 +31,7 @@ WITHIN = 600  # A branch that the package leaves prepared outlasts the scenario.
 PARENT = os.getpid()
 loop = asyncio.new_event_loop()
 HOOK_ERROR = ArithmeticError("the hook's own error")
+METHODS = {"txn": "keys_alone", "run": "run_alone", "independent-txn": "independent_txn"}
 heard, listeners = [], ExitStack()
 
 
@@ -84,7 +85,7 @@ class Driver:
         with db.atomic({"ledger": self.c["ledger"]} if self.is_partial else self.c, within=self.within) as self.txn:
             self.block()
 
-    def inner(self, name):
+    def joining(self, name):
         return db.atomic({name: self.c[name]}, join=self.is_partial)
 
     def joined(self, name, statement):
@@ -93,7 +94,25 @@ class Driver:
             self.sql(name, statement)
 
         self.inner_runs = 0
-        db.retry(partial(self.inner, name), work)
+        db.retry(partial(self.joining, name), work)
+
+    def inner(self, name: str, statement: str) -> None:
+        with closing(bank.connect(name)) as other, db.atomic({name: other}):
+            bank.execute(other, statement)
+
+    def independent(self, name: str, statement: str) -> None:
+        with assent.outside():
+            Driver.inner(self, name, statement)
+
+    def keys_alone(self, key: str) -> object:
+        return db.txn().put(key, "").commit()
+
+    def run_alone(self, key: str) -> object:
+        return db.run(lambda txn: txn.put(key, ""))
+
+    def independent_txn(self, key: str) -> None:
+        with assent.outside():
+            Driver.keys_alone(self, key)
 
     def snapshot(self):
         with db.snapshot(self.c) as self.keys:
@@ -121,7 +140,7 @@ class Driver:
                 raise LookupError
             if verb in ("return", "hook"):
                 return
-            yield partial(getattr(self, verb), *rest)
+            yield partial(getattr(self, METHODS.get(verb, verb)), *rest)
 
     def block(self):
         for step in self.steps():
@@ -139,7 +158,10 @@ class Driver:
 
     def bypass(self, name, statement):
         raw = self.raw(name)
-        (psycopg.Cursor if isinstance(raw, psycopg.Connection) else psycopg2.extensions.cursor)(raw).execute(statement)
+        if isinstance(raw, psycopg.Connection):
+            raw.pgconn.exec_(statement.encode())
+        else:
+            psycopg2.extensions.cursor(raw).execute(statement)
 
     def nested(self, name, statement):
         with self.raw(name).transaction():
@@ -175,17 +197,26 @@ class Django(Driver):
         return connections[name]
 
     def run(self):
-        with assent.django.atomic(db, bank.ALIASES, within=WITHIN) as self.txn:
+        aliases = {"ledger": "ledger"} if self.is_partial else bank.ALIASES
+        with assent.django.atomic(db, aliases, within=WITHIN) as self.txn:
             self.block()
 
-    def inner(self, name):
+    def joining(self, name):
         return assent.django.atomic(db, {name: name})
 
     def snapshot(self):
         with assent.django.snapshot(db, bank.ALIASES) as self.keys:
             self.block()
 
+    def inner(self, name: str, statement: str) -> None:
+        with transaction.atomic(using=name):
+            self.sql(name, statement)
+
+    def escape(self, name: str, statement: str) -> None:
+        self.sql(name, statement)
+
     def raw(self, name):
+        self.c[name].ensure_connection()
         return self.c[name].connection
 
     def after(self, how):
@@ -207,17 +238,16 @@ class Django(Driver):
 class DjangoSettings(Django):
     txn = property(lambda _: assent.django.current())
 
+    def listen(self, name):
+        super().listen(name)
+        self.take(name)
+
     def snapshot(self):
         with assent.django.snapshot() as self.keys, transaction.atomic(using="ledger", savepoint=False):
             self.block()
 
     def run(self):
-        with ExitStack() as blocks:
-            if self.mode == "locked-out":
-                blocks.enter_context(assent.django.atomic_all("shop"))
-            else:
-                for name in DATABASES:
-                    blocks.enter_context(transaction.atomic(using=name))
+        with transaction.atomic(using="shop" if self.mode == "locked-out" else "ledger"):
             self.block()
 
 
@@ -239,16 +269,23 @@ class Sqlalchemy(Driver):
         if unused:
             assent.sqlalchemy.enlist(db, unused, within=WITHIN)
         binds = {sqlalchemy.Table(name, sqlalchemy.MetaData()): engine for name, engine in unused.items()}
-        with Session(twophase=True, binds=binds) as self.session, self.session.begin():
+        with Session(binds=binds) as self.session, self.session.begin():
             event.listen(self.session, "before_commit", lambda _: self.hooked and self.block())
             self.block()
 
-    def inner(self, _):
-        return assent.sqlalchemy.atomic(db, sessionmaker(twophase=True))
+    def joining(self, _):
+        return assent.sqlalchemy.atomic(db, sessionmaker())
 
     def snapshot(self):
-        with Session() as self.session, db.snapshot({name: self.raw(name) for name in self.c}) as self.keys:
+        with Session() as self.session, assent.sqlalchemy.snapshot(db, self.session, self.c) as self.keys:
             self.block()
+
+    def inner(self, name: str, statement: str) -> None:
+        self.request(name, statement)
+
+    def escape(self, name: str, statement: str) -> None:
+        with self.c[name].begin() as connection:
+            connection.exec_driver_sql(statement)
 
     def raw(self, name):
         return self.session.connection({"bind": self.c[name]}).connection.dbapi_connection
@@ -264,7 +301,7 @@ class Sqlalchemy(Driver):
             event.listen(self.session, f"after_{call}", lambda _, call=call: heard.append(call))
 
     def request(self, name, statement):
-        with Session(self.c[name], twophase=True) as session, session.begin():
+        with Session(self.c[name]) as session, session.begin():
             session.connection().exec_driver_sql(statement)
 
 
@@ -329,6 +366,12 @@ class Asyncio(Driver):
         async with self.c[name].transaction():
             await self.c[name].execute(statement)
 
+    def keys_alone(self, key: str) -> object:
+        return self.client.txn().put(key, "").commit()
+
+    def run_alone(self, key: str) -> object:
+        return self.client.run(lambda txn: txn.put(key, ""))
+
     def cancel(self):
         asyncio.current_task().cancel()
         return loop.create_future()
@@ -339,7 +382,7 @@ def configure(mode):
     database = connections["ledger"].settings_dict["NAME"] = "postgres" if mode == "elsewhere" else "bank"
     bank.LEDGER = LEDGER.replace("/bank", f"/{database}")
     connections["ledger"].settings_dict["PASSWORD"] = "wrong" if mode == "locked-out" else ""
-    settings.ASSENT.update(ONE_PHASE=mode == "one-phase", TIME_LIMIT=1 if mode == "limited" else None)
+    settings.ASSENT.update(ONE_PHASE=mode != "two-phase", TIME_LIMIT=1 if mode == "limited" else None)
     config.cache_clear()
     return assent.django.client()
 
@@ -355,7 +398,7 @@ def retry(url, timeout_ms, id, row, first_in, first):
         transaction.on_commit(partial(hooks.append, None), using="ledger")
         for name in DATABASES:
             driver.sql(name, f"INSERT INTO trial VALUES ('{row}-{len(runs)}')")
-        if len(runs) == 1 and first_in != "-":
+        if (len(runs) == 1 or first.startswith("/* always */")) and first_in != "-":
             driver.sql(first_in, first)
         return len(runs)
 
@@ -390,6 +433,10 @@ while (fields := read()) != [""]:
         continue
     if fields[0] == "retry":
         retry(*fields[1:])
+        continue
+    if fields[0] == "late":
+        with answering():
+            driver.put(fields[1])
         continue
     if fields[0] == "queried":
         with answering():

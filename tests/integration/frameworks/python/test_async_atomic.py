@@ -10,8 +10,8 @@ from unittest import mock
 import assent
 import asyncpg
 import psycopg
-from assent.aio_drivers import AsyncpgBranch, AsyncPsycopgBranch
-from assent.transport import Transport
+from assent.drivers.aio import AsyncpgBranch, AsyncPsycopgBranch
+from assent.transport.http import Transport
 from bank import DEADLINE, GATEWAY, LEDGER, WORK, connect, db, insert
 from harness import eventually, fresh
 

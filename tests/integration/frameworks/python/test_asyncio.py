@@ -13,7 +13,7 @@ import assent
 import assent.service
 import assent.sqlalchemy
 import psycopg
-from assent.transport import Transport
+from assent.transport.http import Transport
 from bank import DATABASES, DEADLINE, GATEWAY, LEDGER, async_engine, db, insert
 from harness import Gateway, certificate, fresh
 from sqlalchemy import text

@@ -12,10 +12,10 @@ import assent.sqlalchemy
 import psycopg
 import psycopg2
 import sqlalchemy.exc
-from assent.distance import MEMORY_SECONDS, Distance
-from assent.drivers import OpenBranch
-from assent.transport import Transport
-from assent.xa import XaBranch
+from assent.transport.names import Distance
+from assent.drivers.branch import OpenBranch
+from assent.transport.http import Transport
+from assent.drivers.xa import XaBranch
 from bank import DEADLINE, DRIVERS, GATEWAY, Case, connect, db, engine, execute, insert, places, prepared, query
 from django.db import connections, transaction
 from harness import eventually

@@ -11,7 +11,7 @@ from functools import partial
 from unittest import mock
 
 import assent.django
-from assent.transport import Transport
+from assent.transport.http import Transport
 from bank import DATABASES, Case, connect, execute, insert, places, query
 from django.core.management import call_command
 from django.db import IntegrityError, OperationalError, connections

@@ -8,7 +8,7 @@ from unittest import mock
 
 import assent
 import psycopg
-from assent.transport import Transport
+from assent.transport.http import Transport
 from bank import DATABASES, DEADLINE, DRIVERS, LEDGER, Case, connect, db, execute, insert, places, prepared, query
 from dbutils.pooled_db import PooledDB
 from harness import eventually

@@ -12,8 +12,8 @@ from unittest import mock
 
 import assent.django
 import assent.sqlalchemy
-from assent.psycopg_branches import Psycopg2Branch, PsycopgBranch
-from assent.xa import XaBranch
+from assent.drivers.psycopg import Psycopg2Branch, PsycopgBranch
+from assent.drivers.xa import XaBranch
 from bank import ALIASES, DATABASES, DEADLINE, DRIVERS, connect, db, engine, execute, insert, prepared, query
 from django.db import connections
 from harness import eventually, fresh
@@ -95,7 +95,7 @@ class Fault:
 
         self.sent = False
         with mock.patch.object(XaBranch, "execute", execute_each), mock.patch(
-                "assent.transport.has_ended", return_value=True), mock.patch.multiple(
+                "assent.transport.http.has_ended", return_value=True), mock.patch.multiple(
                 HTTPConnection, connect=stepping(HTTPConnection.connect), request=request,
                 getresponse=stepping(HTTPConnection.getresponse)), stepping_in(PsycopgBranch), stepping_in(
                 Psycopg2Branch):

@@ -16,7 +16,7 @@ import assent.django
 import assent.sqlalchemy
 import django.db
 import sqlalchemy.exc
-from assent import watchdog
+from assent.block import watchdog
 from assent.django.config import config
 from bank import (DATABASES, DEADLINE, DRIVERS, GATEWAY, Case, async_engine, connect, engine, execute, observer,
                   prepared)
@@ -259,17 +259,17 @@ class Locks(Case):
         self.assertLess(time.monotonic() - began, 50)  # By then, InnoDB would have ended the wait itself.
 
     def test_an_interrupt_does_not_reach_the_next_block_on_the_connection(self):
-        self.enterContext(mock.patch("assent.sessions.GRACE_SECONDS", DEADLINE))
-        self.enterContext(mock.patch("assent.sessions.CANCEL_SECONDS", DEADLINE))
+        self.enterContext(mock.patch("assent.drivers.sessions.GRACE_SECONDS", DEADLINE))
+        self.enterContext(mock.patch("assent.drivers.sessions.CANCEL_SECONDS", DEADLINE))
         c = {name: self.enterContext(closing(connect(name))) for name in DATABASES}
-        cancel, id, started = assent.sessions.Session.cancel, new_row(c), threading.Semaphore(0)
+        cancel, id, started = assent.drivers.sessions.Session.cancel, new_row(c), threading.Semaphore(0)
 
         def late(own):
             started.release()
             time.sleep(0.1)
             return cancel(own)
 
-        with mock.patch.object(assent.sessions.Session, "cancel", late):
+        with mock.patch.object(assent.drivers.sessions.Session, "cancel", late):
             with self.assertRaisesRegex(assent.Aborted, "TIMED_OUT"), self.db.atomic(c, time_limit=DEADLINE) as t:
                 expire(t)
                 for _ in c:

@@ -11,7 +11,7 @@ from unittest import mock
 
 import assent.sqlalchemy
 import psycopg
-from assent.transport import Transport
+from assent.transport.http import Transport
 from bank import (DATABASES, DEADLINE, DRIVERS, GATEWAY, WORK, Case, async_engine, connect, engine, execute, insert,
                   places, prepared, query)
 from sqlalchemy import text
@@ -92,7 +92,7 @@ class OnePhase(Case):
 
     def test_a_block_that_began_without_any_name_aborts_and_the_next_one_commits(self):
         with mock.patch.object(Transport, "exchange", side_effect=OSError) as exchange:
-            with mock.patch("assent.names.PAUSE_FACTOR", 1e9):
+            with mock.patch("assent.transport.names.PAUSE_FACTOR", 1e9):
                 for _ in range(3):
                     with self.db.atomic(self.c, within=DEADLINE):
                         pass
@@ -105,7 +105,7 @@ class OnePhase(Case):
     def test_a_name_with_an_implausible_time_aborts_and_is_replaced(self):
         self.write_all()
         self.fresh()
-        with mock.patch("assent.names.time", monotonic=lambda: time.monotonic() + 3600):
+        with mock.patch("assent.transport.names.time", monotonic=lambda: time.monotonic() + 3600):
             self.assertRaisesRegex(assent.Aborted, "clock has jumped", self.write_all)
             self.nowhere()
             self.write_all()

@@ -11,7 +11,7 @@ import assent.sqlalchemy
 import django.db
 import psycopg
 import sqlalchemy
-from assent.transport import Transport
+from assent.transport.http import Transport
 from bank import DEADLINE, DRIVERS, GATEWAY, Case, connect, engine, execute, insert, prepared, rows
 from django.db import connections, transaction
 from harness import eventually, fresh
@@ -173,7 +173,7 @@ class Retry(Case):
 
     def test_retry_does_not_repeat_a_one_phase_commit_with_an_unknown_result(self):
         self.db._one_phase = True
-        with mock.patch("assent.psycopg_branches.PsycopgBranch.end", side_effect=psycopg.OperationalError):
+        with mock.patch("assent.drivers.psycopg.PsycopgBranch.end", side_effect=psycopg.OperationalError):
             self.runs_once(assent.Unknown, block=lambda: self.db.atomic(ledger=self.c["ledger"]))
 
     def test_retry_does_not_repeat_a_block_inside_another(self):

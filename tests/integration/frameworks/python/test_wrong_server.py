@@ -5,7 +5,7 @@ from unittest import mock
 
 import assent
 import psycopg
-from assent.transport import Transport
+from assent.transport.http import Transport
 from bank import DRIVERS, LEDGER, WORK, Case, connect, db, execute, insert, query
 
 WITHIN = 600
