@@ -12,7 +12,7 @@ OPENING = re.compile(r"""--|/\*|['"]|(?<![\w$\x80-\U0010ffff])(?:[eE]'|\$(?!\d)[
 MARKS = {"--": r"[\n\r]", "/*": r"/\*|\*/", "e'": r"\\.|'(?:[ \t]*(?:--[^\n\r]*)?[\n\r])+[ \t]*'|''|'"}
 MYSQL_TEXT = re.compile(r"""'(?:[^'\\]++|\\.)*+'|"(?:[^"\\]++|\\.)*+"|(`[^`]*`)|(?:--\s|#)[^\n]*|/\*(?!M?!).*?\*/""",
                         re.S)
-HARMLESS = re.compile(r"\s*(?:XA\b|DESC|EXPLAIN(?!\W+ANALY[SZ]E)|COMMIT|;?\s*$|[^']*'assent-block-)", re.I)
+HARMLESS = re.compile(r"\s*(?:XA\b|DESC|EXPLAIN(?!\W+ANALY[SZ]E)|COMMIT|;?\s*$)", re.I)
 
 
 def end_of(statement: str, opening: re.Match[str], has_escapes: bool = False) -> int:
@@ -45,7 +45,7 @@ def code_of(text: str, connection: Any) -> str:
 def enters(text: str, connection: Any) -> bool:
     """Whether the statement may lock or write, apart from the package's own."""
     if not rules.READING_START.match(text):
-        return not HARMLESS.match(text)
+        return not (HARMLESS.match(text) or text.startswith(("BEGIN NOT", "DO ")) and "'assent-block-" in text)
     return bool(rules.LOCKING_WORDS.search(text) and rules.LOCKING_WORDS.search(code_of(text, connection)))
 
 

@@ -77,7 +77,8 @@ class PostgresqlBranch(OpenBranch):
 
     async def start(self) -> None:
         self.check()
-        self.begun = True
+        self.begun, self.guard.is_paused = True, True
+        self.guard.attach(self.connection, {})
         if question := marks.question(self.database, self.connection):  # It takes a snapshot, so it runs on its own.
             await self.enter()
             marks.is_direct.setdefault(self.database, await self.execute(question) == 1)
@@ -85,7 +86,7 @@ class PostgresqlBranch(OpenBranch):
         mark = self.guard.mark = marks.for_postgresql(self.database, self.connection)
         await self.enter()
         await self.open_bracket(f"{rules.SHOW_MARK % mark}; {SAVEPOINT}" if mark else SAVEPOINT)
-        self.is_watched, self.guard.before = True, self.check_intact
+        self.is_watched, self.guard.before, self.guard.is_paused = True, self.check_intact, False
         self.watch()
 
     async def open_bracket(self, statements: str) -> None:

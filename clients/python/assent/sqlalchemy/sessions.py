@@ -371,9 +371,9 @@ def blocking_engines(engines: Mapping[str, Any] | None, named: Mapping[str, Any]
 
 def check_hooks(engines: Iterable[Engine]) -> None:
     """Checks the parts of SQLAlchemy that are not public. claim_branch() checks that the hooks have taken effect."""
-    hooks: list[tuple[object, str]] = [(Session().begin(), "_connections"),
-                                       (SessionTransaction, "_connection_for_bind"),
-                                       (Connection, "_handle_dbapi_exception")]
+    with Session() as session:
+        hooks: list[tuple[object, str]] = [(session.begin(), "_connections"), (Connection, "_handle_dbapi_exception"),
+                                           (SessionTransaction, "_connection_for_bind")]
     if any(engine.dialect.driver == "asyncpg" for engine in engines):
         module = import_module("sqlalchemy.dialects.postgresql.asyncpg")
         hooks.append((getattr(module, "AsyncAdapt_asyncpg_connection", None), "_handle_exception"))
