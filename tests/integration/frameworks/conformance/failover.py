@@ -131,7 +131,8 @@ class Failover:
         self.connect(self.near.url, self.far.url)
         for front in self.near, self.far:
             front.fail("no quorum", "POST /v1/branches", lasts=True)
-        self.run("refusable", "try ledger INSERT INTO trial VALUES ('ID')", ending=["return failed", "branches none"])
+        self.run("refusable", "try ledger INSERT INTO trial VALUES ('ID')", "put",
+                 ending=["return failed", "branches none"])
         self.far.fail("")
 
     def silent_handshake(self) -> None:

@@ -66,7 +66,8 @@ class Reports:
         if [each.split()[0] for each in answers] != ["ok", "committed"] or len(reports) < 5:
             return [f"after {len(reports)} reports, the block has answered {answers}"]
         first, again, *_, last = reports
-        is_complete = all(("session" in each or "mark" in each) and each["branch"].startswith("assent-")
+        is_complete = all(("session" in each or "mark" in each)  # PostgreSQL needs a name only for the prepare.
+                          and each.get("branch", "assent-" * (each["database"] == "ledger")).startswith("assent-")
                           for each in last["sessions"])
         return [*unless(first["token"] in tokens and again["token"] == first["token"], f"{reports} have wrong tokens"),
                 *unless(last["label"] == "waiter" and last["age_ms"] > 1000 and is_complete, f"it has sent {last}")]
