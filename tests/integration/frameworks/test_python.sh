@@ -81,7 +81,7 @@ conforms python "$PYTHON" -B "$FRAMEWORKS/conformance/adapter.py"
 with_other_drivers python == python_drivers
 python_tests test_drivers test_orms test_reports test_asyncio test_async_atomic test_every_step test_distant
 ASSENT_PROGRAM=$ASSENT python_tests test_one_phase test_django_settings test_tools
-python_tests test_locks test_retry test_job_queue
+python_tests test_locks test_retry test_job_queue test_outside test_layout
 python_tests test_django_libraries test_snapshots test_django_differential test_sqlalchemy_differential
 if [ "${STRIDE-}" = 1 ]; then
     . "$here/release.sh"

@@ -238,10 +238,6 @@ class Django(Driver):
 class DjangoSettings(Django):
     txn = property(lambda _: assent.django.current())
 
-    def listen(self, name):
-        super().listen(name)
-        self.take(name)
-
     def snapshot(self):
         with assent.django.snapshot() as self.keys, transaction.atomic(using="ledger", savepoint=False):
             self.block()
@@ -272,6 +268,7 @@ class Sqlalchemy(Driver):
         with Session(binds=binds) as self.session, self.session.begin():
             event.listen(self.session, "before_commit", lambda _: self.hooked and self.block())
             self.block()
+            self.ended = None if self.hooked else self.txn
 
     def joining(self, _):
         return assent.sqlalchemy.atomic(db, sessionmaker())
@@ -330,6 +327,7 @@ class AsyncSqlalchemy(Sqlalchemy):
             self.session = session.sync_session
             event.listen(self.session, "before_commit", lambda _: self.hooked and self.block())
             await session.run_sync(lambda _: self.block())
+            self.ended = None if self.hooked else self.txn
 
 
 class Asyncio(Driver):
@@ -436,7 +434,7 @@ while (fields := read()) != [""]:
         continue
     if fields[0] == "late":
         with answering():
-            driver.put(fields[1])
+            (getattr(driver, "ended", None) or driver.txn).put(fields[1], "")
         continue
     if fields[0] == "queried":
         with answering():

@@ -30,8 +30,7 @@ settings.configure(DATABASES={"default": {}} | {
     if name == "ledger" else
     {"ENGINE": "django.db.backends.mysql", "OPTIONS": {"read_default_file": f"{WORK}/{name}.options"}}
     for name in DATABASES for prefix in ("", "plain-")}, INSTALLED_APPS=["assent.django"],
-    ASSENT={"URL": GATEWAY, "DATABASES": {name: name for name in DATABASES}, "TIMEOUT": DEADLINE, "WITHIN": 600,
-            "ONE_PHASE": True})
+    ASSENT={"URL": GATEWAY, "DATABASES": {name: name for name in DATABASES}, "TIMEOUT": DEADLINE, "WITHIN": 600})
 django.setup()
 ALIASES = {name: name for name in DATABASES}
 

@@ -2,6 +2,7 @@
 
 import asyncio
 import itertools
+import math
 import threading
 import unittest
 from contextlib import closing, suppress
@@ -92,7 +93,8 @@ class Cases:
             for wrong, why in ({"ledger": blocking}, "AsyncConnection"), ({"shop": self.c["ledger"]}, r"sql\(\)"):
                 with self.assertRaisesRegex(TypeError, why):
                     async with self.db.atomic({"books": self.c["books"]} | wrong):
-                        self.fail("the block ran")
+                        for connection in self.c.values():
+                            await connection.execute(insert(fresh()))
 
     async def test_an_async_block_is_cancelled_while_its_statement_waits(self):
         task = asyncio.create_task(self.block(lambda: self.c["books"].execute(f"SELECT pg_sleep({PATIENT})")))
@@ -107,6 +109,8 @@ class Cases:
         self.addCleanup(release.set)
 
         async def occupy_the_thread():
+            for name in URLS:
+                self.db._blocking._names.keep(self.db._blocking._names.request(name, PATIENT)._replace(expiry=math.inf))
             self.db._threads.submit(release.wait, DEADLINE)
 
         self.t = None

@@ -3,7 +3,6 @@
 import os
 import signal
 import threading
-import time
 from contextlib import closing, nullcontext, suppress
 from unittest import mock
 
@@ -28,17 +27,6 @@ class TimeLimit(Exception):
     """A task queue raises such an exception from a signal handler."""
 
 
-class Measuring(Case):
-    def test_a_database_is_distant_unless_a_recent_request_was_fast(self):
-        distance, seen = Distance(), []
-        distance.threshold = 0.005
-        for now, seconds in (0, 0.08), (1, 0.001), (2, 0.08), (MEMORY_SECONDS + 2, 0.08):
-            with mock.patch.object(time, "monotonic", return_value=now):
-                distance.note(seconds)
-            seen.append(distance.is_far)
-        self.assertEqual(seen, [True, False, False, True])
-
-
 class Distant(Case):
     def setUp(self):
         self.enterContext(mock.patch.object(Distance, "is_far", True))
@@ -61,16 +49,28 @@ class Distant(Case):
         self.assertEqual(waits, [])
         self.nowhere()
 
-    def test_a_prepare_that_outlasts_the_abort_is_named_and_suspends_the_overlap(self):
-        ledger, holder = (self.connections()["ledger"] for _ in range(2))
+    def test_a_prepare_that_outlasts_the_abort_is_named_and_suspends_the_overlap_for_its_call(self):
+        holder, attempts, overlaps = self.connections()["ledger"], [], []
         execute(holder, "INSERT INTO trial_deferred VALUES (-1)")
-        distance = db._names.distances["ledger"]
-        self.addCleanup(setattr, distance, "expiry", 0)
-        abort = assent.Aborted({"reason": "TIMED_OUT", "message": "injected"})
-        with mock.patch.object(Transport, "call_id", side_effect=abort):
-            with self.assertRaisesRegex(assent.Aborted, "ledger: .*`within`"), db.atomic(ledger=ledger, within=1.5):
-                execute(ledger, "INSERT INTO trial_deferred VALUES (-1)")
-        self.assertEqual(distance.fastest, 0)
+
+        def block():
+            attempts.append(self.connections()["ledger"])
+            return db.atomic(ledger=attempts[-1], within=1.5)
+
+        def work(t):
+            overlaps.append(t.put(f"dc1/item/{self.fresh()}", ""))
+            execute(attempts[-1], insert(self.id_) if attempts[1:] else "INSERT INTO trial_deferred VALUES (-1)")
+
+        def call_id(transport, *arguments, original=Transport.call_id, **named):
+            if not attempts[1:]:
+                raise assent.Aborted({"reason": "TIMED_OUT", "message": "injected"})
+            return original(transport, *arguments, **named)
+
+        with mock.patch.object(Transport, "call_id", call_id):
+            for _ in range(2):
+                db.retry(block, work)
+        self.assertRegex(str(overlaps[0]._failure), "ledger: .*`within`")
+        self.assertEqual([t._overlaps for t in overlaps], [True, False, True])
         holder.rollback()
         eventually(lambda: not query("ledger", "SELECT 1 FROM pg_locks WHERE relation = 'trial_deferred'::regclass"))
 
@@ -137,7 +137,7 @@ class Distant(Case):
 
     def test_psycopg2_guards_the_block_from_its_first_statement(self):
         c = self.connections(DRIVERS[1])
-        with self.assertRaises(assent.Mixed), assent.Client(GATEWAY, one_phase=True).atomic(c):
+        with self.assertRaises(assent.Mixed), assent.Client(GATEWAY).atomic(c):
             self.write(c)
             with suppress(psycopg2.Error):
                 psycopg2.extensions.cursor(c["ledger"]).execute("COMMIT; BEGIN")
@@ -145,7 +145,7 @@ class Distant(Case):
     def test_the_writes_are_counted_in_the_request_that_begins_a_branch(self):
         c, aliases = self.connections(), {name: connections[name] for name in ("ledger", "shop")}
         aliases["shop"].ensure_connection()
-        client = assent.Client(GATEWAY, one_phase=True)
+        client = assent.Client(GATEWAY)
         for driver, own, outer, inner in ((c["shop"], c, client.atomic(c), nullcontext()), (
                 aliases["shop"].connection, aliases, transaction.atomic("ledger"), transaction.atomic("shop"))):
             with mock.patch.dict(vars(driver), query=(sent := mock.Mock(wraps=driver.query))), outer, inner:

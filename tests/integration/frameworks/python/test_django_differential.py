@@ -105,7 +105,7 @@ class Program:
 
 class InOneDatabase(Program):
     STEPS = {"block": 25, "savepoint": 6, "write": 30, "read": 6, "hook": 15, "fail": 4, "bad_statement": 2,
-             "swallowed_error": 2, "mark": 2, "late_violation": 2, "driver_block": 3, "driver_commit": 1}
+             "swallowed_error": 2, "mark": 2, "late_violation": 2, "driver_block": 3}
 
     def body(self, depth):
         if depth == 3:
@@ -136,12 +136,6 @@ class InOneDatabase(Program):
             self.write(alias)
             with driver.transaction(force_rollback=self.dice.random() < 0.5):
                 self.write(alias)
-
-    def driver_commit(self, alias):
-        if alias.endswith("ledger") and "late_violation" not in self.log and not connections[alias].savepoint_ids:
-            self.write(alias)
-            connections[alias].connection.commit() if self.dice.random() < 0.5 else sql(alias, "COMMIT")
-            self.log.append("early commit")
 
 
 class InSeveralDatabases(Program):
@@ -228,7 +222,7 @@ def slow_commits(name: str) -> Iterator[None]:
 
 
 def increment(outer: str, inner: str, account: str, writes_outer: bool) -> None:
-    """The first statement is in the inner alias, so only the nesting shows which database must commit first."""
+    """The first statement is in the inner alias, but it takes no lock."""
     where = f"WHERE name = '{account}'"
     with closing(connections[outer]), closing(connections[inner]):
         for _ in range(INCREMENTS):
@@ -255,12 +249,7 @@ class Differential(Case):
     def test_in_one_database_a_program_behaves_as_it_does_without_assent(self):
         for seed in seeds(60):
             name = DATABASES[seed // 2 % len(DATABASES)]
-            error, stored, log = self.observe(seed, f"plain-{name}")
-            found = self.observe(seed, name)
-            if "early commit" in log and "committed" not in log:  # Django alone hides that some rows remain.
-                self.assertEqual(found[:2], (assent.Mixed, stored), f"seed {seed}")
-            else:
-                self.assertEqual(found, (error, stored, log), f"seed {seed}")
+            self.assertEqual(self.observe(seed, name), self.observe(seed, f"plain-{name}"), f"seed {seed}")
 
     def count_concurrently(self, prefix: str, outer: str, inner: str, writes_outer: bool) -> int:
         account = self.fresh()
@@ -277,19 +266,6 @@ class Differential(Case):
                 with self.subTest(outer=outer, writes_outer=writes_outer), slow_commits(inner):
                     counts = [self.count_concurrently(prefix, outer, inner, writes_outer) for prefix in ("plain-", "")]
                     self.assertEqual(counts, [THREADS * INCREMENTS] * 2)
-
-    def test_an_alias_that_has_joined_earlier_commits_before_one_that_encloses_it_later(self) -> None:
-        if "depot" not in DATABASES:
-            self.skipTest("it needs MySQL")
-        with transaction.atomic("ledger"):
-            txn = assent.django.current()
-            with transaction.atomic("depot"):
-                sql("depot", insert(self.fresh()))
-            with transaction.atomic("shop"), transaction.atomic("depot"):
-                pass
-            with transaction.atomic("shop"):
-                sql("shop", insert(self.id_))
-        self.assertEqual([branch.database for branch in txn._branches], ["ledger", "shop", "depot"])
 
     def test_in_several_databases_the_answer_the_hooks_and_a_cache_match_the_tables(self):
         for seed in seeds(60):

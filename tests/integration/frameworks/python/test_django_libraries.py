@@ -158,11 +158,11 @@ class Libraries(Blocks):
                 lent.commit()
         self.assertEqual(places(self.id_), ["ledger"])
 
-    def test_the_blocks_of_the_orm_do_not_join_when_a_library_has_patched_them(self):
+    def test_the_blocks_of_the_orm_join_when_a_library_has_patched_them(self):
         with Cache(), suppress(KeyError), atomic("ledger"):
             Item.objects.using("shop").get_or_create(id=self.id_)
             raise KeyError
-        self.assertEqual(places(self.id_), ["shop"])
+        self.nowhere()
 
     def test_a_block_that_a_unit_test_has_mocked_needs_no_database(self):
         with mock.patch.multiple(Atomic, __enter__=mock.Mock(), __exit__=mock.Mock()):
@@ -228,24 +228,22 @@ class Driver(Blocks):
         yield lambda: driver.commit()
         yield lambda: sql("ledger", "COMMIT AND CHAIN")
         yield lambda: older.execute("SELECT 1; COMMIT; BEGIN")
-        yield lambda: type(driver).commit(driver)
 
-    def test_an_early_commit_before_a_second_alias_joins_is_reported(self):
+    def test_an_early_commit_of_a_single_alias_is_refused(self):
         for commit in self.commits():
-            for joins, fails in (True, False), (True, True), (False, True):
-                with self.assertRaisesRegex(assent.Mixed, "TRANSACTION_ENDED: ledger"), atomic("ledger"):
-                    sql("ledger", insert(self.fresh()))
-                    commit()
-                    with atomic("shop") if joins else nullcontext():
-                        self.write("shop") if joins else None
-                    if fails:
-                        raise KeyError
-                self.assertEqual(places(self.id_), ["ledger"])
+            with self.assertRaisesRegex(RuntimeError, "not allowed"), atomic("ledger"), suppress(RuntimeError):
+                self.write("ledger")
+                commit()
+            self.nowhere()
 
-    def test_an_early_commit_of_a_single_alias_works_as_without_assent(self):
-        with atomic("ledger"):
-            self.write("ledger")
-            connections["ledger"].connection.commit()
+    def test_an_early_commit_that_bypasses_the_package_is_reported(self):
+        for joins, fails in (True, False), (True, True), (False, True), (False, False):
+            with self.assertRaisesRegex(assent.Mixed, "TRANSACTION_ENDED: ledger"), atomic("ledger"):
+                sql("ledger", insert(self.fresh()))
+                type(driver := connections["ledger"].connection).commit(driver)
+                self.write("shop") if joins else None
+                if fails:
+                    raise KeyError
             self.assertEqual(places(self.id_), ["ledger"])
 
     def test_an_early_rollback_of_a_single_alias_is_refused(self):

@@ -60,13 +60,13 @@ class Settings(Case):
             self.assertCountEqual([id for name in DATABASES for id, in sql(name, select)], kept, seed)
             self.assertCountEqual(called, kept, seed)
 
-    def test_atomic_all_covers_the_aliases_that_it_uses_and_connects_to_no_other(self):
+    def test_a_block_covers_the_aliases_that_it_uses_and_connects_to_no_other(self):
         for home, other in ("ledger", "shop"), ("shop", "ledger"):
             for fails in False, True:
                 connections.close_all()
                 self.fresh()
                 called = []
-                with suppress(KeyError), assent.django.atomic_all(home):
+                with suppress(KeyError), atomic(home):
                     on_commit(partial(called.append, other), other)
                     self.write(home, other)
                     self.assertEqual((places(self.id_), called), ([], []))
@@ -75,7 +75,7 @@ class Settings(Case):
                 self.assertEqual((places(self.id_), called), ([], []) if fails else (["ledger", "shop"], [other]))
                 self.assertEqual([name for name in DATABASES if connections[name].connection], ["ledger", "shop"])
 
-    def test_atomic_all_lets_an_alias_join_at_the_blocks_of_the_orm_and_at_the_drivers_connection(self):
+    def test_a_block_lets_an_alias_join_at_the_blocks_of_the_orm_and_at_the_drivers_connection(self):
         def internally(name):
             with assent.django.internal.atomic(name, savepoint=False):
                 self.write(name)
@@ -87,11 +87,11 @@ class Settings(Case):
         for write in internally, directly:
             for home, other in ("ledger", "shop"), ("shop", "ledger"):
                 self.fresh()
-                with suppress(KeyError), assent.django.atomic_all(home):
+                with suppress(KeyError), atomic(home):
                     write(other)
                     raise KeyError
                 self.nowhere()
-                with assent.django.atomic_all(home):
+                with atomic(home):
                     write(other)
                 self.assertEqual(places(self.id_), [other])
 
@@ -191,12 +191,13 @@ class Settings(Case):
             connections["ledger"].close()
         self.nowhere()
 
-    def test_a_durable_block_commits_at_its_own_end(self):
-        with suppress(KeyError), atomic("ledger"):
-            with atomic("shop", durable=True):
-                self.write("ledger", "shop")
+    def test_a_durable_block_inside_another_needs_outside(self):
+        with self.assertRaisesRegex(RuntimeError, "durable.*outside"), atomic("ledger"):
+            self.write("ledger")
             self.assertRaisesRegex(RuntimeError, "durable", atomic("ledger", durable=True).__enter__)
-            raise KeyError
+            with assent.outside(), atomic("shop", durable=True):
+                self.write("shop")
+            self.assertRaisesRegex(RuntimeError, "outside", atomic("shop", durable=True).__enter__)
         self.assertEqual(places(self.id_), ["shop"])
 
     def test_a_silent_rollback_of_an_inner_alias_does_not_let_the_outer_one_commit(self):
@@ -234,7 +235,7 @@ class Settings(Case):
                 write(insert(self.fresh()))
                 self.write("ledger")
                 t = assent.django.current()
-            self.assertIsNotNone(t.committed)
+            self.assertTrue(t.committed.txid)
 
     def test_forked_workers_commit_with_the_client_of_their_parent(self):
         @atomic("ledger")

@@ -2,8 +2,7 @@
 
 import io
 import threading
-import warnings
-from contextlib import ExitStack, closing, nullcontext, suppress
+from contextlib import ExitStack, closing, suppress
 from unittest import mock
 
 import assent
@@ -158,24 +157,17 @@ class Drivers(Case):
                         pass
             self.everywhere()
 
-    def test_an_independent_inner_block_warns_unless_it_has_asked_for_that(self):
-        with closing(connect("ledger")) as own, closing(connect("shop")) as outer:
-            for place, warns in (nullcontext, True), (assent.outside, False):
-                with (self.assertRaises(LookupError), db.atomic(shop=outer),
-                      warnings.catch_warnings(record=True) as seen):
-                    warnings.simplefilter("always")
-                    with place(), db.atomic(ledger=own):
-                        execute(own, insert(self.fresh()))
-                    raise LookupError
-                self.assertEqual((places(self.id_), bool(seen)), (["ledger"], warns))
-
     def test_wrong_connections_are_refused(self):
         for c in self.each():
-            for wrong in {"ledger": c["shop"]}, {"shop": c["ledger"]}, {"shop": c["shop"], "ledger": "text"}:
-                with self.assertRaises(TypeError), db.atomic(wrong):
-                    self.fail("the block ran")
-            with self.assertRaisesRegex(assent.Refused, "ledgre"), db.atomic(shop=c["shop"], ledgre=c["ledger"]):
+            with self.assertRaises(TypeError), db.atomic(shop=c["shop"], ledger="text"):
                 self.fail("the block ran")
+            for wrong, error in (({"ledger": c["shop"]}, TypeError), ({"shop": c["ledger"]}, TypeError),
+                                 ({"shop": c["shop"], "ledgre": c["ledger"]}, assent.Refused)):
+                with self.assertRaises(error), db.atomic(wrong) as t:
+                    for connection in wrong.values():
+                        execute(connection, insert(self.id_))
+                    t.put(f"dc1/item/{self.id_}", "")
+                self.nowhere()
 
     def test_the_isolation_level_of_the_connection_and_savepoints_work(self):
         with closing(connect("ledger")) as ledger:
@@ -214,8 +206,9 @@ class Drivers(Case):
 
     def test_an_unreachable_gateway_before_the_commit_is_refused(self):
         for c in self.each():
-            with self.assertRaises(assent.Refused), assent.Client("unix:/nonexistent", timeout=0.1).atomic(c):
-                self.fail("the block ran")
+            with self.assertRaises(assent.Refused), assent.Client("unix:/nonexistent", timeout=0.1).atomic(c) as t:
+                self.work(t)
+            self.nowhere()
 
 
 class Pools(Case):

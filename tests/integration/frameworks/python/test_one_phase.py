@@ -11,6 +11,7 @@ from unittest import mock
 
 import assent.sqlalchemy
 import psycopg
+from assent.drivers.psycopg import PsycopgBranch
 from assent.transport.http import Transport
 from bank import (DATABASES, DEADLINE, DRIVERS, GATEWAY, WORK, Case, async_engine, connect, engine, execute, insert,
                   places, prepared, query)
@@ -24,7 +25,7 @@ VIOLATE = "INSERT INTO trial_deferred VALUES (1), (1)"
 
 class OnePhase(Case):
     def setUp(self):
-        self.db = assent.Client(GATEWAY, timeout=DEADLINE, one_phase=True)
+        self.db = assent.Client(GATEWAY, timeout=DEADLINE)
         self.c = {name: self.enterContext(closing(connect(name))) for name in DATABASES}
         self.fresh()
 
@@ -46,8 +47,8 @@ class OnePhase(Case):
                 with self.db.atomic(ledger=ledger) as t:
                     execute(ledger, "SET TRANSACTION ISOLATION LEVEL SERIALIZABLE")
                     execute(ledger, insert(self.id_))
-                self.assertEqual((places(self.id_), t.id, t.committed, ledger.autocommit),
-                                 (["ledger"], None, None, False))
+                self.assertEqual((places(self.id_), t.id, t.committed.txid, ledger.autocommit),
+                                 (["ledger"], None, "", False))
 
     def test_the_modes_of_a_connection_apply_in_one_phase(self):
         ledger = self.c["ledger"]
@@ -58,7 +59,7 @@ class OnePhase(Case):
 
     def test_a_rollback_that_bypasses_the_package_is_reported_in_one_phase(self):
         with self.assertRaises(assent.Mixed), self.db.atomic(ledger=self.c["ledger"]):
-            psycopg.Cursor(self.c["ledger"]).execute("ROLLBACK")
+            self.c["ledger"].pgconn.exec_(b"ROLLBACK")
             execute(self.c["ledger"], insert(self.id_))
 
     def test_an_id_that_was_read_has_an_outcome_even_without_a_write(self):
@@ -69,11 +70,11 @@ class OnePhase(Case):
     def test_a_reader_keeps_its_locks_until_the_writer_has_committed(self):
         lock, ledger = "SELECT 1 FROM account WHERE name = 'bob' FOR UPDATE NOWAIT", self.c["ledger"]
 
-        def commit():
+        def commit(branch, original=PsycopgBranch.commit):
             self.assertRaisesRegex(Exception, "Lock wait", query, "shop", lock)
-            psycopg.Connection.commit(ledger)
+            return original(branch)
 
-        with mock.patch.object(ledger, "commit", side_effect=commit) as spy, self.db.atomic(self.c):
+        with mock.patch.object(PsycopgBranch, "commit", autospec=True, side_effect=commit) as spy, self.db.atomic(self.c):
             execute(self.c["shop"], lock)
             execute(ledger, insert(self.id_))
         self.assertEqual((spy.call_count, query("shop", lock)), (1, [(1,)]))
@@ -146,9 +147,10 @@ class OnePhase(Case):
 
     def test_an_invalidated_prepared_connection_does_not_block_its_thread(self):
         assent.sqlalchemy.enlist(assent.Client(GATEWAY), ledger=(ledger := engine("ledger")), within=DEADLINE)
-        with ledger.connect() as lost, Session(ledger, twophase=True) as session:
-            lost.begin_twophase().prepare()
-            lost.invalidate()
+        with Session(ledger, twophase=True) as lost, Session(ledger, twophase=True) as session:
+            (connection := lost.connection()).execute(text(insert(self.fresh() + "-lost")))
+            lost.prepare()
+            connection.invalidate()
             session.execute(text(insert(self.id_)))
             session.commit()
         self.assertEqual(places(self.id_), ["ledger"])
@@ -186,7 +188,7 @@ class OnePhase(Case):
                     bypass(insert(self.fresh()))
                     execute(shop, "SELECT 1")
                     execute(self.c["ledger"], insert(self.id_))
-                self.assertIsNotNone(t.committed)
+                self.assertTrue(t.committed.txid)
 
     def test_an_async_client_works_in_a_forked_process(self):
         client = assent.AsyncClient(GATEWAY, concurrency=1)
@@ -200,7 +202,7 @@ class OnePhase(Case):
 class AsyncSessions(Case):
     def each(self, test):
         async def run(drivers):
-            self.db = assent.AsyncClient(GATEWAY, timeout=DEADLINE, one_phase=True)
+            self.db = assent.AsyncClient(GATEWAY, timeout=DEADLINE)
             self.engines = {name: async_engine(name, drivers) for name in DATABASES}
             assent.sqlalchemy.enlist(self.db, self.engines, within=DEADLINE)
             await test()

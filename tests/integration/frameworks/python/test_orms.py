@@ -130,7 +130,7 @@ class Sqlalchemy(Case):
             self.assertEqual(places(f"{self.id_}-audit"), DATABASES)
 
     def test_sqlalchemy_refuses_to_write_if_the_hook_for_sessions_has_no_effect(self):
-        assent.sqlalchemy.enlist(assent.Client(GATEWAY, one_phase=True), ledger=(ledger := engine("ledger")))
+        assent.sqlalchemy.enlist(assent.Client(GATEWAY), ledger=(ledger := engine("ledger")))
         with Session(ledger, twophase=True) as session:
             del session.begin()._connection_for_bind
             self.assertRaisesRegex(RuntimeError, "without Assent", session.execute, text(insert(self.fresh())))
@@ -142,13 +142,13 @@ class Sqlalchemy(Case):
             self.assertRaisesRegex(RuntimeError, "lacks _handle_exception", assent.sqlalchemy.enlist,
                                    assent.Client(GATEWAY), ledger=async_engine("ledger", ["asyncpg"]))
 
-    def test_sqlalchemy_leaves_ordinary_transactions_alone(self):
+    def test_sqlalchemy_leaves_sessions_in_autocommit_mode_alone(self):
         for _ in self.each():
-            with Session(self.engines["shop"]) as plain:
-                self.assertRaisesRegex(RuntimeError, "twophase=True", assent.sqlalchemy.transaction, db, plain)
-                plain.execute(text(insert(self.id_)))
-                plain.commit()
-            self.assertEqual(places(self.id_), ["shop"])
+            for name, each in self.engines.items():
+                with Session(each.execution_options(isolation_level="AUTOCOMMIT")) as plain, plain.begin():
+                    plain.execute(text(insert(self.fresh())))
+                    self.assertEqual(places(self.id_), [name])
+                    self.assertRaisesRegex(RuntimeError, "autocommit", assent.sqlalchemy.transaction, db, plain)
 
 
 class Django(Case):

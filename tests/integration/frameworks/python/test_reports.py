@@ -80,8 +80,10 @@ class Drivers(Case):
         with self.assertRaisesRegex(assent.Mixed, "TRANSACTION_ENDED: ledger"), db.atomic(self.c) as t:
             self.work(t)
             psycopg2.extensions.cursor(ledger).execute("ROLLBACK")
-            execute(ledger, insert(self.id_))
+            self.assertRaises(assent.Mixed, execute, ledger, insert(f"{self.id_}-seen"))
+            psycopg2.extensions.cursor(ledger).execute(insert(self.id_))
         self.assertEqual((places(self.id_), prepared()), (["ledger"], []))
+        self.assertEqual(places(f"{self.id_}-seen"), [])
         self.commits()
 
     @unittest.skipUnless("depot" in DATABASES, "MySQL is not installed")

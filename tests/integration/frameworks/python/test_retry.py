@@ -172,12 +172,11 @@ class Retry(Case):
         self.runs_once(assent.Aborted, lambda t: setattr(t._watch, "deadline", time.monotonic()), time_limit=DEADLINE)
 
     def test_retry_does_not_repeat_a_one_phase_commit_with_an_unknown_result(self):
-        self.db._one_phase = True
         with mock.patch("assent.drivers.psycopg.PsycopgBranch.end", side_effect=psycopg.OperationalError):
             self.runs_once(assent.Unknown, block=lambda: self.db.atomic(ledger=self.c["ledger"]))
 
     def test_retry_does_not_repeat_a_block_inside_another(self):
-        with closing(connect("ledger")) as outer, self.db.atomic(ledger=outer):
+        with self.assertRaisesRegex(assent.Aborted, "ROLLED_BACK"), self.db.atomic(ledger=self.c["ledger"]):
             self.runs_once(psycopg.errors.SerializationFailure, CONFLICTS[0])
 
     def test_retry_ends_with_the_timeout_or_the_budget(self):
@@ -244,7 +243,7 @@ class Retry(Case):
                 runs.append(t)
                 await ledger.execute(insert(f"{prefix}{len(runs)}"))
 
-            async with assent.AsyncClient(GATEWAY, timeout=DEADLINE) as own:
+            async with assent.AsyncClient(GATEWAY, timeout=DEADLINE, one_phase=False) as own:
                 with self.losing("PUT", arrives=arrives):
                     await own.retry(lambda: own.atomic(ledger=ledger), work)
             await ledger.close()
@@ -256,7 +255,7 @@ class Retry(Case):
     def rival(self, commits):
         """Returns a fault in which another call decides the block's id."""
         def decide(t):
-            with nullcontext() if commits else self.assertRaises(assent.Aborted):
+            with assent.outside(), nullcontext() if commits else self.assertRaises(assent.Aborted):
                 self.db.txn().put(fresh("dc1/"), "").check("dc1/absent", exists=not commits).commit(t.id)
         return decide
 
@@ -267,7 +266,7 @@ class Retry(Case):
             raise LookupError
 
         def inner(_):
-            with self.assertRaises(assent.Refused), self.db.atomic(id=id):
+            with self.assertRaises(assent.Refused), assent.outside(), self.db.atomic(id=id):
                 pass
             raise LookupError
 
@@ -293,13 +292,14 @@ class Retry(Case):
             ledger, id, faults = await open_asyncpg("ledger"), fresh(), [lambda _: None, self.rival(False)]
 
             async def work(t):
-                await ledger.execute(insert(t.id))
+                await ledger.execute(insert(f"{t.id}-{len(faults)}"))
                 faults.pop()(t)
 
             async with assent.AsyncClient(GATEWAY, timeout=DEADLINE) as own:
                 await own.retry(lambda: own.atomic(ledger=ledger, id=id), work)
             await ledger.close()
-            self.assertEqual(rows(id), ["~attempt-2"])
+            self.assertEqual(rows(id), ["-1"])
+            self.assertEqual(self.db.outcome(id).id, f"{id}~attempt-2")
         asyncio.run(main())
 
     def test_django_replaces_a_connection_that_was_lost_before_the_block(self):

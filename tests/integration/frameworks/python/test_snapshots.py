@@ -125,7 +125,8 @@ class Sqlalchemy(Snapshots):
     def test_a_session_does_not_answer_from_objects_that_it_loaded_earlier(self):
         def on_its_driver(session):
             session.twophase = False
-            return self.db.snapshot(ledger=session.connection().connection.dbapi_connection)
+            connection = session.connection(execution_options={"isolation_level": "AUTOCOMMIT"})
+            return self.db.snapshot(ledger=connection.connection.dbapi_connection)
 
         for session in self.each():
             for snapshot, change in (lambda each: assent.sqlalchemy.snapshot(self.db, each), 1), (on_its_driver, -1):

@@ -33,7 +33,8 @@ class Program:
 
     def __init__(self, seed, prefix, engines, client=None):
         self.dice, self.prefix, self.engines, self.client = random.Random(seed), prefix, engines, client
-        self.session = Session(binds={MODELS[name]: each for name, each in engines.items()}, twophase=bool(client))
+        self.session = Session(binds={MODELS[name]: each for name, each in engines.items()},
+                               twophase=bool(client) and not client._one_phase)
         self.numbers, self.log, self.kept = itertools.count(), [], []
         for name in EVENTS:
             event.listen(self.session, name, partial(self.note, name))

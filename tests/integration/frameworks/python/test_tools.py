@@ -84,7 +84,7 @@ class Tools(Case):
             with around:
                 for _ in range(2):
                     with assent.sqlalchemy.rolled_back(db):
-                        self.in_rolled_back_test(sessionmaker(twophase=True), engines)
+                        self.in_rolled_back_test(sessionmaker(), engines)
             self.nowhere()
         with Session(twophase=True) as session, session.begin():
             session.execute(text(insert(self.id_)), bind_arguments={"bind": engines["shop"]})

@@ -6,9 +6,10 @@ from unittest import mock
 import assent
 import psycopg
 from assent.transport.http import Transport
-from bank import DRIVERS, LEDGER, WORK, Case, connect, db, execute, insert, query
+from bank import DEADLINE, DRIVERS, GATEWAY, LEDGER, WORK, Case, connect, execute, insert, query
 
 WITHIN = 600
+db = assent.Client(GATEWAY, timeout=DEADLINE, one_phase=False)
 
 
 class WrongServer(Case):
@@ -34,5 +35,6 @@ class WrongServer(Case):
         with closing(psycopg.connect(LEDGER.replace("/bank", "/postgres"))) as other:
             for end in self.failures():
                 with self.assertRaises((assent.Aborted, assent.Refused)), db.atomic(ledger=other, within=WITHIN) as t:
+                    execute(other, "SELECT txid_current()")
                     end(t)
                 self.assertEqual(query("ledger", "SELECT gid FROM pg_prepared_xacts"), [])

@@ -10,7 +10,7 @@ db = assent.Client("http://127.0.0.1:9", timeout=90)
 engines = {"ledger": create_engine(os.environ["LEDGER_URL"].replace(":", "+psycopg:", 1)),
            "shop": create_engine(os.environ["SHOP_URL"].replace("mariadb:", "mysql+pymysql:").replace("?", "?unix_"))}
 assent.sqlalchemy.enlist(db, engines, within=90)
-Session = sessionmaker(twophase=True)
+Session = sessionmaker()
 payment = table("payment", column("id"))
 
 

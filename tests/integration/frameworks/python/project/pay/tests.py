@@ -64,11 +64,11 @@ class InBothKinds:
             raise KeyError
         self.assertEqual(counts(), [0, 0])
 
-    def test_call_outside_any_block_of_its_alias_commits_at_once(self):
+    def test_call_outside_any_block_of_its_alias_joins(self):
         with suppress(KeyError), transaction.atomic():
             Payment.objects.using("shop").get_or_create(id=1)
             raise KeyError
-        self.assertEqual(counts(), [0, 1])
+        self.assertEqual(counts(), [0, 0])
 
     def test_queries_are_counted_as_without_assent(self):
         for alias in connections:
