@@ -57,7 +57,8 @@ class Outermost(ABC):
         self.library_hooks = len(self.wrapper.run_on_commit)
         if is_unused:
             error = bypassed(self.wrapper, "begin")
-            self.block.__exit__(type(error), error, None)
+            with suppress(RuntimeError):  # A guard refuses the driver's rollback().
+                self.block.__exit__(type(error), error, None)
             raise error
 
     def end(self, error: BaseException | None, decide: Step | None = None) -> None:

@@ -122,9 +122,9 @@ def wrap(kind: type, names: tuple[str, ...], wrapper: Callable[[str, Method], Me
 
 
 @cache
-def screen_cursor(kind: type) -> type:
-    wrap(kind, CURSOR_METHODS, partial(for_postgresql, attrgetter("connection")))
-    return kind
+def screen_cursor(kind: type) -> None:
+    with suppress(TypeError):  # Psycopg 2 has an immutable class for replication.
+        wrap(kind, CURSOR_METHODS, partial(for_postgresql, attrgetter("connection")))
 
 
 @cache

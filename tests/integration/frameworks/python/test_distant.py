@@ -126,7 +126,7 @@ class Distant(Case):
         self.assertLessEqual(max(counts), counts[0])
 
     def test_a_session_is_usable_after_a_failed_prepare(self):
-        assent.sqlalchemy.enlist(db, ledger=(ledger := engine("ledger")))
+        assent.sqlalchemy.enlist(assent.Client(GATEWAY, one_phase=False), ledger=(ledger := engine("ledger")))
         self.addCleanup(ledger.dispose)
         with Session(ledger, twophase=True) as session:
             session.connection().exec_driver_sql(DUPLICATE)

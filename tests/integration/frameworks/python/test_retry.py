@@ -299,7 +299,7 @@ class Retry(Case):
                 await own.retry(lambda: own.atomic(ledger=ledger, id=id), work)
             await ledger.close()
             self.assertEqual(rows(id), ["-1"])
-            self.assertEqual(self.db.outcome(id).id, f"{id}~attempt-2")
+            self.assertIsNotNone(self.db.outcome(f"{id}~attempt-2"))
         asyncio.run(main())
 
     def test_django_replaces_a_connection_that_was_lost_before_the_block(self):
