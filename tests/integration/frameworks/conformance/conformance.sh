@@ -16,7 +16,7 @@ install_python_packages() {
 
 conformance_tables() {
     local db
-    for db in "${databases[@]}"; do "$db" 'CREATE TABLE trial (id varchar(80) PRIMARY KEY)'; done
+    for db in "${databases[@]}"; do "$db" 'CREATE TABLE trial (id varchar(120) PRIMARY KEY)'; done
     for db in "${databases[@]:1}"; do "$db" 'CREATE TABLE trial_myisam (n int) ENGINE=MyISAM'; done
     for db in "${databases[@]:1}"; do "$db" 'CREATE TABLE trial_counter AS SELECT 0 AS n'; done
     for db in "${databases[@]:1}"; do

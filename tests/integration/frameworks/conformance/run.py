@@ -169,7 +169,7 @@ class Trial:
         relay.in_prepare = [step.split(" ", 2)[1:] for step in steps if step.startswith("in-prepare ")]
         relay.proxy = next((step[6:] for step in steps if step.startswith("proxy ")), "")
         relay.rollbacks, relay.refuses_rollbacks = 0, "rollbacks refused" in steps
-        if self.adapter.opened != (self.driver, level, modes) or relay.down:
+        if self.adapter.opened != (self.driver, level, modes) or relay.down or relay.proxy:
             self.expect(["ok"], "open", self.driver, f"-c default_transaction_isolation={level}")
             for mode in modes:
                 self.expect(["ok"], mode)
