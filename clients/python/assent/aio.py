@@ -93,7 +93,7 @@ class AsyncClient:
         return self._blocking._threads.pool
 
     async def _call(self, function: Callable[[], T]) -> T:
-        return await asyncio.wrap_future(self._threads.submit(function))
+        return await self._blocking._threads.call(function)
 
     async def close(self) -> None:
         """Waits for the calls in progress and closes the connections."""
@@ -164,7 +164,7 @@ class AsyncClient:
                 return result
             except Exception as error:
                 if (failed := attempt.failed_work(error)) is not None:
-                    await self._blocking._threads.call(partial(attempt.refuse_if_committed, failed, error))
+                    await self._call(partial(attempt.refuse_if_committed, failed, error))
                 pause = retries.pause_after(error)
             await asyncio.sleep(pause)
 

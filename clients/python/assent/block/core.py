@@ -6,7 +6,6 @@ import threading
 import time
 from contextlib import contextmanager, suppress
 from dataclasses import replace
-from functools import lru_cache
 from typing import Any, Callable, Collection, Iterator, Mapping, NoReturn, TypeVar
 
 from .. import rules
@@ -399,7 +398,7 @@ class Block(Operations):
         try:
             await self._commit_locally() if self._local else await self._commit_prepared()
             self._move("committed")
-            self._watch.note_commit()
+            self._watch.deadlock = None  # A prepare may have succeeded although it was interrupted.
             if self._attempt:
                 self._attempt.has_committed = True
             self.committed = self.committed or Commit("", "", 0, "", [], "committed")
@@ -622,16 +621,7 @@ def cannot_commit(error: BaseException | None) -> bool:
     return isinstance(error, Aborted) or isinstance(error, Refused) and not error._repeated
 
 
-@lru_cache(maxsize=16)
-def has_blocking_methods(kind: Any) -> bool:
-    """It is false for a wrapper that finds the methods at run time."""
-    commit = getattr(kind, "commit", None)
-    return hasattr(kind, "cursor") and callable(commit) and not inspect.iscoroutinefunction(commit)
-
-
 def check_blocking(database: str, connection: Connection) -> None:
-    if has_blocking_methods(connection.__class__):
-        return
     if not hasattr(connection, "commit") or not hasattr(connection, "cursor"):
         raise TypeError(f"{database} needs a DB-API connection, not a {type(connection).__name__}")
     if inspect.iscoroutinefunction(connection.commit):

@@ -1,7 +1,6 @@
 """The begins or the prepares that a block sends to distant databases at the same time."""
 
-from contextlib import suppress
-
+from ..drivers import marks
 from .background import Background, Task
 from ..drivers.steps import Step
 from ..drivers.branch import OpenBranch
@@ -17,7 +16,7 @@ class Requests:
         self.overdue: set[OpenBranch] = set()  # These have lost their connections in finish().
 
     def start(self, open: OpenBranch, step: Step[None]) -> None:
-        open.hold_socket()
+        open.note_socket()
         self.tasks[open] = self.background.new_task()
         self.background.start(self.tasks[open], step)
 
@@ -63,10 +62,8 @@ class Requests:
             finally:
                 if not task.done():
                     self.overdue.add(open)
-                    with suppress(Exception):
-                        open.disconnect()
+                    marks.disconnect(open.identity)
                     await self.background.wait([task], seconds)
-                open.release_socket()
 
     def was_late(self) -> bool:
         """Whether a slow prepare may have caused the abort."""

@@ -143,10 +143,6 @@ class Watch:
             self.check()
             self.is_sealed = True
 
-    def note_commit(self) -> None:
-        """A prepare may have succeeded although it was interrupted."""
-        self.deadlock = None
-
     def verdict(self, cause: BaseException | None = None) -> Exception:
         error: Exception
         if self.deadlock is not None:

@@ -68,7 +68,7 @@ def atomic(client: Client, aliases: Mapping[str, str] | None = None, /, *, id: s
             branches.close()
 
     with advice_for_tests(wrappers.values()), Blocks(wrappers, "atomic", branches) as blocks:
-        txn = blocks.begin(client.atomic(blocks.drivers(), id=id, within=within, time_limit=time_limit))
+        txn = blocks.begin(client.atomic(blocks.drivers, id=id, within=within, time_limit=time_limit))
         txn._watch.translate, txn._framework = partial(translated, wrappers.values()), blocks
         blocks.txn = txn
         blocks.enter(wrappers.values())
@@ -137,11 +137,9 @@ class Blocks:
                                    "or name all of its aliases in that block")
             connect(wrapper)
         self.wrappers, self.work, self.process, self.thread = wrappers, work, os.getpid(), threading.get_ident()
+        self.drivers = {database: wrapper.connection for database, wrapper in wrappers.items()}
         self.entered: list[Outermost] = []
         self.error: BaseException = RuntimeError(f"assent.django.{function}() has ended without a commit")
-
-    def drivers(self) -> dict[str, object]:
-        return {database: wrapper.connection for database, wrapper in self.wrappers.items()}
 
     def begin(self, transactions: AbstractContextManager[T]) -> T:
         """The transactions begin on the drivers' connections, where Django would not notice that one is lost."""

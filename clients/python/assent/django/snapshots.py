@@ -41,7 +41,7 @@ def snapshot(client: Client | None = None, aliases: Mapping[str, str] | None = N
         watch_reads(wrapper)
     # Django's blocks roll back, so that no cache keeps the old rows.
     with Blocks(wrappers, "snapshot", readers := ExitStack()) as blocks:
-        point = blocks.begin(client.snapshot(blocks.drivers(), limit=limit))
+        point = blocks.begin(client.snapshot(blocks.drivers, limit=limit))
         blocks.enter(wrappers.values())
         bypass_query_caches(aliases.values(), readers)
         yield point

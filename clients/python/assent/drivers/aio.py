@@ -75,9 +75,6 @@ class AsyncpgBranch(PostgresqlBranch):
     def watch(self) -> None:
         self.guard.attach(self.driver, {})
 
-    def disconnect(self) -> None:
-        self.connection.terminate()
-
     async def leave(self, commit: bool = False) -> None:
         with withholding(self.driver) if self.status() == IDLE else nullcontext():
             await self.end(commit)

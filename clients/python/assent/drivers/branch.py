@@ -1,7 +1,6 @@
 """A branch on the application's connection: the steps that all servers and drivers have in common."""
 
 import os
-import socket
 import time
 from abc import ABC, abstractmethod
 from contextlib import AbstractContextManager, closing, nullcontext, suppress
@@ -10,6 +9,7 @@ from weakref import WeakSet
 
 from .steps import Step
 from ..errors import Mixed, Unknown
+from . import marks
 from .guard import Guard
 from ..transport.names import Names, Spare, Template
 from ..values import Branch
@@ -93,9 +93,8 @@ class OpenBranch(ABC):
     is_async = False  # Whether its steps need an event loop. They must not be cancelled.
     overlaps = False  # Whether the commit request may leave before the prepare has ended.
     rejected = False  # Whether the prepare has failed in a way that proves that nothing is prepared.
-    descriptor: int | None = None  # A copy of the connection's socket.
-    prepare_has_ended = False  # Whether the prepare has succeeded or failed.
-    prepare_end = 0.0  # The time at which it did.
+    identity: marks.Identity = 0, -1, 0
+    prepare_end = 0.0  # The time at which the prepare has succeeded or failed.
     has_prepared = False  # Whether it has succeeded. Unlike `prepared`, this stays set during a rollback.
     withdraw: Callable[[OpenBranch], Step[bool]]  # The block sets it before the prepare.
     prepare_seconds = 0.0  # The duration of the prepare, also if it has failed.
@@ -174,24 +173,10 @@ class OpenBranch(ABC):
         """Whether an immediate rollback on the branch's own connection could crash the server."""
         return False
 
-    def hold_socket(self) -> None:
-        """Precedes disconnect(). A driver may refuse to show its socket while another thread uses it."""
+    def note_socket(self) -> None:
+        """Precedes marks.disconnect(). A driver may refuse to show its socket while another thread uses it."""
         with suppress(Exception):
-            self.descriptor = os.dup((getattr(self.connection, "_sock", None) or self.connection).fileno())
-
-    def release_socket(self) -> None:
-        descriptor, self.descriptor = self.descriptor, None
-        if descriptor is not None:
-            os.close(descriptor)
-
-    def disconnect(self) -> None:
-        """Ends a request for which another thread or task is waiting."""
-        descriptor, self.descriptor = self.descriptor, None
-        if descriptor is None:
-            self.connection.driver_connection.close()  # This is SQLAlchemy's adapter for asyncio.
-            return
-        with socket.socket(fileno=descriptor) as copy:
-            copy.shutdown(socket.SHUT_RDWR)
+            self.identity = marks.identify(marks.unwrapped(self.connection))
 
     async def begin(self) -> None:
         steady = steady_connection(self.given)
@@ -215,7 +200,7 @@ class OpenBranch(ABC):
         try:
             await self.detach()
         finally:
-            self.prepare_has_ended, self.prepare_end = True, time.monotonic()
+            self.prepare_end = time.monotonic()
             self.prepare_seconds = self.prepare_end - start
         self.prepared = self.has_prepared = True
 

@@ -2,6 +2,7 @@
 
 import os
 import secrets
+import socket
 from contextlib import suppress
 from functools import lru_cache
 from typing import Any
@@ -49,6 +50,20 @@ def identify(driver: Any) -> Identity:
         number = driver.get_server_pid() if kind == "asyncpg" else driver.thread_id()
         descriptor = transport.get_extra_info("socket").fileno()
     return number, descriptor, os.fstat(descriptor).st_ino
+
+
+def disconnect(identity: Identity) -> None:
+    """The server then rolls back, and the driver reports a lost connection. Any thread may call it."""
+    with suppress(OSError):
+        copy = os.dup(identity[1])
+        try:
+            if identity[2] and os.fstat(copy).st_ino == identity[2]:
+                own = socket.socket(fileno=copy)
+                with suppress(OSError):
+                    own.shutdown(socket.SHUT_RDWR)
+                own.detach()
+        finally:
+            os.close(copy)
 
 
 def new_mark() -> int:

@@ -3,6 +3,7 @@
 Outside a block, a wrapper only calls its method.
 """
 
+import asyncio
 import inspect
 import re
 import sys
@@ -51,8 +52,7 @@ def for_postgresql(connection_of: Callable[[Any], Any], name: str, original: Met
         connection = connection_of(self)
         query = arguments[0] if arguments else next((options[each] for each in KEYWORDS if each in options), "")
         if id(connection) in withheld:
-            withheld[id(connection)].append(query)
-            return nothing()
+            return asyncio.sleep(0, withheld[id(connection)].append(query))
         text = (self.get_query() if hasattr(self, "get_query") else "COPY" if name in COPY_METHODS else
                 f"SELECT {query}(%s, %s, %s)" if name == "callproc" else query)
         guard = guard_for(connection, text, arguments[1] if arguments[1:] else options.get("params", options.get("vars")))
@@ -73,10 +73,6 @@ def for_postgresql(connection_of: Callable[[Any], Any], name: str, original: Met
             guard.observe()
 
     return inspect.markcoroutinefunction(method) if inspect.iscoroutinefunction(original) else method
-
-
-async def nothing() -> None:
-    pass
 
 
 def for_mysql(name: str, original: Method) -> Method:

@@ -3,7 +3,6 @@
 import asyncio
 import inspect
 import os
-import socket
 import sys
 import threading
 import warnings
@@ -89,7 +88,7 @@ class Session:
         self.database, self.guard, self.branch, self.execute = guard.database, guard, branch, execute
         self.driver: Any = marks.unwrapped(connection)
         self.kind = driver_of(self.driver)
-        self.number, self.descriptor, self.inode = marks.identify(self.driver)
+        self.identity = self.number, self.descriptor, self.inode = marks.identify(self.driver)
         self.is_postgresql = self.kind in ("psycopg", "psycopg2", "asyncpg")
         self.canceller = canceller_of(self.driver, self.kind)
         self.loop = asyncio.get_running_loop() if self.kind == "asyncpg" else None
@@ -102,7 +101,7 @@ class Session:
 
     def is_preparing(self) -> bool:
         """Whether a prepare that overlaps the commit request has yet to end."""
-        return self.branch is not None and self.branch.overlaps and not self.branch.prepare_has_ended
+        return self.branch is not None and self.branch.overlaps and not self.branch.prepare_end
 
     def describe(self) -> Json:
         name = self.branch.branch.name if self.branch else ""
@@ -166,7 +165,7 @@ class Session:
                     return  # Nothing waits here, and the rollback needs the connection.
                 is_cancelled = self.cancel_in_time(GRACE_SECONDS if is_last else CANCEL_SECONDS)
                 if not is_cancelled or is_last and may_disconnect and not self.released.is_set():
-                    self.disconnect()
+                    marks.disconnect(self.identity)
                     return self.cancel_after_close()  # The block may have sent another statement meanwhile.
             self.released.wait(GRACE_SECONDS)
 
@@ -217,16 +216,3 @@ class Session:
             execute_and_close(another(), kill)
         else:
             raise LookupError("the driver forgets its password; import it and create the client before you connect")
-
-    def disconnect(self) -> None:
-        """The server then rolls back, and the driver reports a lost connection."""
-        with suppress(OSError):
-            copy = os.dup(self.descriptor)
-            try:
-                if self.inode and os.fstat(copy).st_ino == self.inode:
-                    own = socket.socket(fileno=copy)
-                    with suppress(OSError):
-                        own.shutdown(socket.SHUT_RDWR)
-                    own.detach()
-            finally:
-                os.close(copy)

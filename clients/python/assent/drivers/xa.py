@@ -216,8 +216,8 @@ class XaBranch(OpenBranch):
         return self.may_be_prepared and not self.rejected and "rest_ms" in self.template.members
 
     async def abandon(self) -> None:
-        self.hold_socket()
-        self.disconnect()  # In mysqlclient, close() would make the application's own close() fail.
+        self.note_socket()
+        marks.disconnect(self.identity)  # In mysqlclient, close() would make the application's own close() fail.
 
     async def undo(self) -> None:
         if not self.has_started:

@@ -1,8 +1,6 @@
 """Makes the transaction of each session an atomic block."""
 
-import asyncio
 import sys
-import threading
 from contextlib import asynccontextmanager, contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass
@@ -43,8 +41,6 @@ members: WeakKeyDictionary[Connection, tuple[SessionAtomic, OpenBranch]] = WeakK
 roots: WeakKeyDictionary[SessionTransaction, Root] = WeakKeyDictionary()
 savepoints: WeakKeyDictionary[SessionTransaction, int] = WeakKeyDictionary()
 """The time at which each nested transaction has begun."""
-last_prepared: WeakKeyDictionary[Any, ref[SessionAtomic]] = WeakKeyDictionary()
-"""The transaction that each thread or task has prepared last."""
 databases: WeakKeyDictionary[Client, dict[str, ref[Engine]]] = WeakKeyDictionary()
 beginning: ContextVar[Root | None] = ContextVar("assent_beginning", default=None)
 """The transaction that is taking a connection, which it announces only afterwards."""
@@ -95,7 +91,6 @@ class SessionAtomic(Atomic):
         super().__init__(client)
         self._is_async, self._databases = is_async, databases.get(client, ())
         self._watch.translate = translated
-        self._connections: list[ref[Connection]] = []
         self._asked: WeakSet[Connection] = WeakSet()  # SQLAlchemy has asked these to prepare.
 
     def _note_write(self) -> None:
@@ -110,22 +105,14 @@ class SessionAtomic(Atomic):
             scope.set(scope.get()._replace(block=self._root))
 
     def _join(self, connection: Connection, branch: OpenBranch) -> None:
-        self._is_async |= connection.dialect.is_async
         if self._is_async:
             self._background = GreenletBackground()
         self._add(branch)
-        self._connections.append(ref(connection))
         self._watch.add(branch.connection, branch.guard, branch, apart_from(connection.engine))
 
     def _is_running(self) -> bool:
         """A session has no connection before its first flush, or after one that has failed."""
         return (own := self._root.own()) is not None and own.session.get_transaction() is own
-
-    def _awaits_commit(self) -> bool:
-        """SQLAlchemy calls no rollback for a connection that it has invalidated."""
-        alive = [each is not None and not each.invalidated and not each.closed
-                 for each in (reference() for reference in self._connections)]
-        return self._state in ("ending", "preparing") and all(alive)
 
     async def _wait(self, call: Callable[[], T]) -> T:
         return in_thread(self._client, call) if self._is_async else call()
@@ -143,25 +130,17 @@ class SessionAtomic(Atomic):
     def _ask(self, connection: Connection) -> None:
         """The last connection prepares all branches, after the listeners of each one have run."""
         self._asked.add(connection)
-        if len(self._asked) >= len(self._connections):
+        if len(self._asked) >= len(self._branches):
             self._prepare()
 
     def _prepare(self) -> None:
-        """Prepares all branches at the first call.
-
-        It refuses a caller that acts as a transaction manager, because each transaction has its own decision.
-        """
+        """Prepares all branches at the first call."""
         if self._state in ("failed", "mixed"):
             raise self._failure or Aborted({"reason": "ROLLED_BACK", "message": "a connection of the session has "
                                             "already been rolled back; call the session's rollback()"})
         if not self._is_open():
             return
-        caller = asyncio.current_task() if self._is_async else threading.current_thread()
-        other = last_prepared[caller]() if caller in last_prepared else None
         try:
-            if other is not None and other._awaits_commit():
-                raise RuntimeError("another session is already prepared, and two sessions cannot commit atomically; "
-                                   "use one session with `binds` for all engines")
             self._root.check_engines()
             self._failure = self._failure or self._root.refusal
             self._run(self._prepare_all(self._root.is_binding))
@@ -169,7 +148,6 @@ class SessionAtomic(Atomic):
             self._fail(error)
             self._abandon(*self._branches)  # SQLAlchemy closes a connection after a cancellation.
             raise
-        last_prepared[caller] = ref(self)
 
     def _finish(self) -> None:
         self._prepare()
@@ -268,7 +246,6 @@ class TwoPhase:
             txn._run(txn._step(branch, branch.begin()))
         except BaseException:
             txn._branches.remove(branch)
-            txn._connections.pop()
             txn._run(txn._undo([branch]))
             raise
         members[connection] = connection.info["assent"] = txn, branch

@@ -91,13 +91,12 @@ class Sqlalchemy(Case):
                 getattr(session, end)()
                 self.assertEqual(places(self.id_), expected)
 
-    def test_sqlalchemy_refuses_to_prepare_two_sessions(self):
+    def test_sqlalchemy_refuses_to_write_in_two_sessions(self):
         for session in self.each():
             self.work(session)
-            session.prepare()
             with Session(self.engines["shop"], twophase=True) as second:
-                second.execute(text("SELECT 1"))
-                self.assertRaisesRegex(RuntimeError, "use one session", second.prepare)
+                self.assertRaisesRegex(RuntimeError, "own session", second.execute, text(insert(f"{self.id_}-2")))
+            self.assertRaisesRegex(RuntimeError, "own session", session.prepare)
             session.rollback()
             self.nowhere()
 
