@@ -25,7 +25,7 @@ settings.configure(
     DATABASES={"default": {"ENGINE": "django.db.backends.dummy"}} | {
         prefix + name: {**server, "HOST": "127.0.0.1"} for name, server in SERVERS.items() for prefix in VARIANTS},
     INSTALLED_APPS=["assent.django"],
-    ASSENT={"URL": sys.argv[3], "DATABASES": {"ledger": "PostgreSQL", "shop": "MariaDB"}, "ONE_PHASE": True})
+    ASSENT={"URL": sys.argv[3], "DATABASES": {"ledger": "PostgreSQL", "shop": "MariaDB"}})
 django.setup()
 
 

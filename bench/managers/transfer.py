@@ -9,7 +9,7 @@ import assent
 import psycopg2
 import pymysql
 
-db = assent.Client(os.environ["GATEWAY"], one_phase=True)
+db = assent.Client(os.environ["GATEWAY"])
 ledger = psycopg2.connect(os.environ["LEDGER_URL"])
 shop = pymysql.connect(host="127.0.0.1", port=int(os.environ["SHOP_PORT"]), user="root", database="bench")
 

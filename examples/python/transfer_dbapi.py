@@ -15,7 +15,7 @@ gateway, ledger_url, shop_options, amount = *sys.argv[1:4], int(sys.argv[4])
 ledger = psycopg.connect(ledger_url)
 shop = pymysql.connect(read_default_file=shop_options)
 
-db = assent.Client(gateway, one_phase=True)
+db = assent.Client(gateway)
 with db.atomic(ledger=ledger, shop=shop) as t:
     shop.cursor().execute("UPDATE account SET balance = balance + %s WHERE name = 'bob'", [amount])
     ledger.execute("UPDATE account SET balance = balance - %s WHERE name = 'alice'", [amount])

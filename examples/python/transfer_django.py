@@ -18,7 +18,7 @@ settings.configure(DATABASES={
     "default": {"ENGINE": "django.db.backends.postgresql", "HOST": ledger_host, "NAME": "bank", "USER": "app"},
     "shop": {"ENGINE": "django.db.backends.mysql", "OPTIONS": {"read_default_file": shop_options}},
 }, INSTALLED_APPS=["assent.django"], ASSENT={
-    "URL": gateway, "DATABASES": {"ledger": "default", "shop": "shop"}, "ONE_PHASE": True,
+    "URL": gateway, "DATABASES": {"ledger": "default", "shop": "shop"},
 })
 django.setup()
 
@@ -32,7 +32,7 @@ class Account(models.Model):
         db_table = "account"
 
 
-with transaction.atomic(), transaction.atomic(using="shop"):
+with transaction.atomic():
     transaction.on_commit(lambda: print("committed"))
     Account.objects.using("shop").filter(name="bob").update(balance=models.F("balance") + amount)
     Account.objects.filter(name="alice").update(balance=models.F("balance") - amount)

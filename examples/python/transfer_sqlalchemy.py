@@ -35,9 +35,9 @@ class ShopAccount(Columns, Shop):
 
 
 ledger, shop, amount = create_engine(sys.argv[2]), create_engine(sys.argv[3]), int(sys.argv[4])
-Session = sessionmaker(binds={Ledger: ledger, Shop: shop}, twophase=True)
+Session = sessionmaker(binds={Ledger: ledger, Shop: shop})
 
-db = assent.Client(sys.argv[1], one_phase=True)
+db = assent.Client(sys.argv[1])
 assent.sqlalchemy.enlist(db, ledger=ledger, shop=shop)
 with Session.begin() as session:
     session.get_one(ShopAccount, "bob", with_for_update=True).balance += amount

@@ -15,7 +15,7 @@ import psycopg2
 import pymysql
 
 env = os.environ
-db = assent.Client(env["ASSENT_URLS"].split(","), one_phase=True)
+db = assent.Client(env["ASSENT_URLS"].split(","))
 stopping = threading.Event()
 
 Connections = dict[str, Any]  # The keys are the names of the participants.

@@ -400,7 +400,8 @@ def watch_transaction(session: Session, own: SessionTransaction) -> None:
     if own.parent is not None or session in reading:
         return
     root = roots[own] = Root(own)
-    note_begin()
+    if session.twophase or root._is_open():
+        note_begin()
     if own.origin.name == "BEGIN" and enclosing() is None:  # One that has begun by itself may never commit.
         scope.set(scope.get()._replace(block=root))
 
@@ -522,15 +523,15 @@ def claim_branch(session: Session, own: SessionTransaction, connection: Connecti
         raise unsupported("it has begun a session's transaction without Assent")
     else:
         root.is_foreign, url = True, repr(connection.engine.url)  # The representation hides the password.
-        note_foreign()
 
         def note_write(connection: Connection, _: object, statement: str, *__: object) -> None:
             if not rules.READING_START.match(statement):
+                note_foreign()
                 root.unenlisted = url
                 root.check_engines()
 
         if session.twophase:
-            root.unenlisted = url
+            note_write(connection, None, "")
         elif own._connections[connection][3]:  # The connection ends with the transaction.
             event.listen(connection, "before_cursor_execute", note_write)
     root.check_engines()
