@@ -27,7 +27,7 @@ class Client(BaseClient):
     url: http://HOST:PORT[/PATH], https://HOST:PORT[/PATH] or unix:PATH, or several of them.
     timeout: seconds until a call raises Unknown; one attempt gets a third of it.
     id_prefix: begins the ids that the client chooses, and so places their receipts.
-    one_phase: unless it is false, a block that writes to at most one database, and has no operations or id, commits there.
+    one_phase: a block that writes to at most one database, and has no operations or id, commits there directly.
     time_limit: seconds after which a block is interrupted and rolled back, unless it has requested its commit.
     """
 

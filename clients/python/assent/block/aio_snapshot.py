@@ -13,8 +13,7 @@ from .snapshot import MARK, VERIFY, begin_point, end_point, ended_early, stateme
 from ..transport.http import back_off
 from ..values import Data, Entry
 
-AsyncClient = Any
-"""The class of this name, which depends on this module."""
+type AsyncClient = Any  # The class depends on this module.
 
 
 class AsyncSnapshot:
@@ -40,7 +39,7 @@ async def enter(reader: PostgresqlBranch, cleanup: AsyncExitStack) -> Postgresql
     reader.begun = True
     cleanup.push_async_callback(lambda: uninterrupted(reader.roll_back()))
     await uninterrupted(reader.enter())
-    await uninterrupted(reader.execute("SHOW transaction_isolation"))  # This sends BEGIN now, and not while commits pause.
+    await uninterrupted(reader.execute("SHOW transaction_isolation"))  # BEGIN must precede the pause of commits.
     return reader
 
 

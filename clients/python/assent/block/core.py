@@ -127,7 +127,7 @@ class Block(Operations):
         return super()._op(op, **members)
 
     def _note_write(self) -> None:
-        check_apart(self._apart)
+        check_apart(self)
 
     def _undo_since(self, savepoint: int) -> None:
         """Drops the operations after a savepoint's time. It follows the rollback in each of the databases."""
@@ -367,7 +367,7 @@ class Block(Operations):
         if self._id == self._unsent_id:
             self._attempt_id = self._id
         # A failed prepare must leave an id unused that the application has chosen.
-        may_overlap = not (binding or self._id != self._unsent_id or self._attempt and self._attempt.call.awaits_prepares)
+        may_overlap = not (binding or self._id != self._unsent_id or self._attempt and self._attempt.call.was_late)
         for open in writers:
             open.id, open.withdraw = self._attempt_id, self._withdraw
             open.overlaps = may_overlap and open.distance.is_far and open.can_overlap()
@@ -410,8 +410,7 @@ class Block(Operations):
             self._failure = self._explain_reuse(error)
             if self._state == "requested":
                 self._leave_to_assent(error)
-            if not isinstance(error, Mixed) or self._state != "mixed":
-                await self._roll_back()
+            await self._roll_back()
             if self._failure is error:
                 raise
             raise self._failure from error
@@ -494,7 +493,7 @@ class Block(Operations):
                 if len(self._ops) > len(writers):
                     await self._background.wait([request])  # A retry would conflict with the locks on its keys.
                 if self._attempt and prepares.was_late():
-                    self._attempt.call.awaits_prepares = True
+                    self._attempt.call.was_late = True
                 prepares.raise_error()
                 raise request.result()
         except BaseException:
@@ -605,8 +604,8 @@ def running_code() -> object:
 
 
 def unattributed(why: str) -> Aborted:
-    return Aborted({"reason": "ROLLED_BACK", "message": "a rollback to a savepoint has dropped keys, events, statements "
-                    f"or calls that may belong to other work, because {why}; add them outside the savepoint"})
+    return Aborted({"reason": "ROLLED_BACK", "message": "a rollback to a savepoint has dropped keys or other "
+                    f"operations that may belong to other work, because {why}; add them outside the savepoint"})
 
 
 def already_committed(id: str) -> Refused:

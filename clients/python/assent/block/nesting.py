@@ -7,7 +7,7 @@ from typing import Any, Iterator, NamedTuple
 from ..drivers.lexer import enters, text_of
 
 Enclosing = Any
-"""A block, or a framework's transaction. It has _is_open(), and _fail(), which keeps it from committing."""
+"""A block, or a framework's transaction. It has _is_open(), the `_apart` of its scope, and _fail()."""
 
 
 class Scope(NamedTuple):
@@ -57,11 +57,12 @@ def refuse_write(work: str, remedy: str, connection: object, query: object) -> N
         refuse_inside(work, remedy)
 
 
-def check_apart(apart: object) -> None:
-    """Precedes a write in a transaction that has begun with this value in its scope."""
-    if (now := scope.get().apart) is not None and now is not apart:
-        raise RuntimeError("work in assent.outside() cannot write through a connection of the enclosing block, "
-                           "which would roll it back; use another connection, alias or session")
+def check_apart(block: Enclosing) -> None:
+    """Precedes a write in the block's transaction."""
+    if scope.get().apart not in (None, block._apart):
+        block._fail(error := RuntimeError("work in assent.outside() cannot write through a connection of the enclosing "
+                                          "block, which would roll it back; use another connection, alias or session"))
+        raise error
 
 
 def refuse_in_test() -> None:

@@ -13,8 +13,7 @@ from .nesting import enclosing, scope
 from ..transport.http import back_off
 from .watchdog import is_database_error, members_of
 
-Block = Any
-"""The class of this name, which depends on this module."""
+type Block = Any  # The class depends on this module.
 DRIVER_LOSS_NUMBERS = (0, 2002, 2003, 2006, 2013, 2055)  # PyMySQL has 0 for a closed connection.
 MASKING_NUMBERS = (1305, 1399)  # The rollback of a savepoint fails with these after a deadlock.
 
@@ -164,7 +163,7 @@ class Retries:
     """The attempts of one call. Its timeout counts from the first failure, which may itself take that long."""
 
     keeps_locks = False  # Whether the branches in MariaDB and MySQL begin at SERIALIZABLE.
-    awaits_prepares = False  # Whether the commit request waits for the prepares of distant databases too.
+    was_late = False  # Whether a prepare was late, so that the commit request waits for the prepares from now on.
 
     def __init__(self, budget: Budget, timeout: float) -> None:
         self.budget, self.timeout, self.pauses = budget, timeout, back_off()

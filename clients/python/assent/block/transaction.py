@@ -2,11 +2,13 @@
 
 import json
 import os
+import re
+import secrets
 import time
+from decimal import Decimal
 from typing import Any, TypeVar
 
 from ..errors import Aborted, Refused
-from ..payload import payload_text
 from ..sql import SqlValue, sql_parameter
 from ..transport.tracing import label_preference, trace_headers
 from ..transport.http import Transport, given
@@ -23,6 +25,19 @@ def _op_text(op: Json) -> str:
     if op["op"] != "call":
         return _to_json(op)
     return f'{{"op": "call", "service": {_to_json(op.get("service"))}, "payload": {op["payload"]}}}'
+
+
+def payload_text(payload: object) -> str:
+    """Writes a Decimal as a number with all its digits. Raises TypeError or ValueError for a value that JSON lacks."""
+    mark = secrets.token_hex(16)  # The json module has no hook for numbers, so they pass through it as marked strings.
+
+    def marked(value: object) -> str:
+        if not isinstance(value, Decimal) or not value.is_finite():
+            raise TypeError(f"JSON cannot express this value of type {type(value).__name__}")
+        return f"{mark}{value}"
+
+    text = json.dumps(payload, allow_nan=False, default=marked)
+    return re.sub(f'"{mark}([^"]*)"', r"\1", text) if mark in text else text
 
 
 def new_id(prefix: str) -> str:

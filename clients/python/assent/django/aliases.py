@@ -7,6 +7,7 @@ from typing import Any
 
 from django.core.exceptions import ImproperlyConfigured
 
+from ..block.nesting import check_apart
 from ..drivers import marks, postgresql
 from ..drivers.branch import Connection, OpenBranch, driver_connection
 from ..drivers.guard import Guard
@@ -21,9 +22,8 @@ from .local_settings import LocalSettings
 from .outermost import Method
 from .wrappers import Wrapper, connect, is_stand_in
 
-Frame = Any
-Group = Any
-"""The classes of these names, which depend on this module."""
+type Frame = Any  # This class and the next one depend on this module.
+type Group = Any
 
 
 class Alias(ABC):
@@ -59,7 +59,7 @@ class Alias(ABC):
                 self.driver = driver_connection(wrapper.connection)
             self.given = wrapper.connection
         self.start(frame, enter)
-        self.group, self.guard.on_write = frame.group, frame.group.note_write
+        self.group, self.guard.on_write = frame.group, partial(check_apart, frame.group)
 
     def close(self) -> None:
         self.guard.release()

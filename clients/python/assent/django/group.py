@@ -14,7 +14,7 @@ from ..drivers.steps import run
 from ..drivers.branch import report_mixed
 from ..drivers.guard import tick
 from ..errors import Aborted, Refused
-from ..block.nesting import check_apart, refuse_in_test, scope
+from ..block.nesting import refuse_in_test, scope
 from ..block.rehearsal import Rehearsal
 from ..block.retry import note_begin
 from ..block.watchdog import Watch
@@ -71,16 +71,13 @@ class Group:
         self.frames: list[Frame] = []
         self.process = os.getpid()
         self.began, self.attempt = time.monotonic(), note_begin()
-        self.apart = scope.get().apart
+        self._apart = scope.get().apart
 
     def _is_open(self) -> bool:
         return self in self.groups
 
     def _fail(self, error: BaseException) -> None:
         self.refusal = self.refusal or error
-
-    def note_write(self) -> None:
-        check_apart(self.apart)
 
     def close(self) -> None:
         if self in self.groups:
@@ -115,7 +112,7 @@ class Group:
             self.txn = Rehearsal(config().client)._begin(used_ids())
         elif self.txn is None:
             self.txn = Atomic(config().client, watch=self.watch_members())
-            self.txn._apart, self.txn._databases = self.apart, config().databases.values()
+            self.txn._apart, self.txn._databases = self._apart, config().databases.values()
         for alias in self.members:
             if alias.branch is None and not self.is_rehearsal and not alias.wrapper.closed_in_transaction:
                 with alias.wrapper.wrap_database_errors:

@@ -193,14 +193,15 @@ def enter(block: Any) -> None:
     if is_new:
         alias.groups.append(group)
         if enclosing() is None:
-            scope.set(Scope(group, group.apart))
+            scope.set(Scope(group, group._apart))
 
 
 def group_for(alias: Alias, block: Any) -> Group | None:
     """Returns None if Django handles the block."""
-    wrapper, group = alias.wrapper, alias.groups[-1] if alias.groups else None
+    wrapper = alias.wrapper
+    group: Group | None = alias.groups[-1] if alias.groups else None
     if group is not None and alias in group.members:
-        check_apart(group.apart)
+        check_apart(group)
         return group if group.frames else None  # Without frames, a hook before the commit is running.
     if is_internal(block):
         return None
@@ -211,10 +212,10 @@ def group_for(alias: Alias, block: Any) -> Group | None:
         return None
     is_rehearsal = wrapper.in_atomic_block or alias.has_stand_ins
     if (group is not None and group.frames and not block.durable and group.is_rehearsal == is_rehearsal
-            and scope.get().apart in (None, group.apart)):
+            and scope.get().apart in (None, group._apart)):
         return group
     if not (is_rehearsal and isinstance(enclosing(), Rehearsal)):
-        refuse_inside(f"a {'durable ' * block.durable}block of the alias {wrapper.alias!r}", "make it the outermost one")
+        refuse_inside(f"a {'durable ' * block.durable}block of {wrapper.alias!r}", "make it the outermost one")
     return Group(is_rehearsal, alias.groups)
 
 
@@ -239,7 +240,7 @@ def current_group() -> Group | None:
     wrappers = connections.all(initialized_only=True) if settings.configured else []
     aliases = (getattr(wrapper, "assent_alias", None) for wrapper in wrappers)
     group: Group | None = next((alias.groups[-1] for alias in aliases if alias is not None and alias.groups), None)
-    return group if group is not None and scope.get().apart in (None, group.apart) else None
+    return group if group is not None and scope.get().apart in (None, group._apart) else None
 
 
 def current() -> Atomic:

@@ -8,7 +8,7 @@ from . import marks
 from .branch import OpenBranch, is_xa, report_mixed, transaction_ended, unknown_commit, wrong_kind
 from ..errors import Aborted
 from ..values import Branch
-from .screens import RELEASE, SAVEPOINT
+from .screens import RELEASE, SAVEPOINT, UNDO
 
 IDLE, IN_TRANSACTION, FAILED, CLOSED = 0, 2, 3, 4  # Values of libpq's PGTransactionStatusType.
 IN_FAILED_TRANSACTION, NO_TRANSACTION, NO_SAVEPOINT = "25P02", "25P01", "3B001"  # SQLSTATEs of PostgreSQL.
@@ -171,7 +171,7 @@ class PostgresqlBranch(OpenBranch):
         self.note_status()
         if was_bracketed := self.guard.is_bracketed:
             with suppress(Exception):  # It succeeds only in the block's own transaction, even if that has failed.
-                await self.close_bracket(*["ROLLBACK"] * (not self.tracks_transaction), first="ROLLBACK TO assent_block")
+                await self.close_bracket(*["ROLLBACK"] * (not self.tracks_transaction), first=UNDO)
         if not self.has_left:
             await self.leave()
         if self.may_be_prepared and not was_bracketed:

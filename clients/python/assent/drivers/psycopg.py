@@ -97,7 +97,7 @@ class PsycopgBranch(PostgresqlBranch):
 
 class Psycopg2Branch(PsycopgBranch):
     tracks_transaction = True
-    two_phase = False  # In this mode, the driver refuses commit() and rollback(), even if the guard cannot replace them.
+    two_phase = False  # In this mode, the driver refuses commit() and rollback() even without the guard.
 
     async def execute(self, statements: str) -> int:
         with closing(self.connection.cursor()) as cursor:

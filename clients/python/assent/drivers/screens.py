@@ -19,7 +19,7 @@ from .lexer import text_of
 
 Method = Callable[..., Any]
 SIMPLE = re.compile(r"\s*(?:SELECT|INSERT|UPDATE|DELETE|WITH)\b[^;]*(?:;\s*)?", re.I)  # It can share a request.
-SAVEPOINT, RELEASE = "SAVEPOINT assent_block", "RELEASE assent_block"
+SAVEPOINT, RELEASE, UNDO = "SAVEPOINT assent_block", "RELEASE assent_block", "ROLLBACK TO assent_block"
 DEADLOCK = (1213,)
 KEYWORDS = "query", "statement", "sql", "command", "procname"  # The names of the methods' first argument.
 CURSOR_METHODS = "execute", "executemany", "stream", "copy", "copy_expert", "copy_from", "callproc"
@@ -32,12 +32,16 @@ withheld: dict[int, list[str]] = {}
 """The connections of asyncpg whose execute() only adds its statement to the list, by their id()."""
 
 
+def guard_of(connection: object) -> Any:
+    return (reference := guards.get(id(connection))) and reference()
+
+
 def guard_for(connection: Any, query: object, parameters: object = None) -> Any:
     """Shows the query to the connection's guard, and returns that guard or None."""
-    if id(connection) not in guards and sentries and (sentry := sentries.get(connection)):
+    if (guard := guard_of(connection)) is None and sentries and (sentry := sentries.get(connection)):
         sentry(connection, query)
-    reference = guards.get(id(connection))
-    if reference is None or (guard := reference()) is None or guard.is_paused:
+        guard = guard_of(connection)
+    if guard is None or guard.is_paused:
         return None
     try:
         text = text_of(query, connection)
@@ -52,10 +56,11 @@ def for_postgresql(connection_of: Callable[[Any], Any], name: str, original: Met
         connection = connection_of(self)
         query = arguments[0] if arguments else next((options[each] for each in KEYWORDS if each in options), "")
         if id(connection) in withheld:
-            return asyncio.sleep(0, withheld[id(connection)].append(query))
+            withheld[id(connection)].append(query)
+            return asyncio.sleep(0)
         text = (self.get_query() if hasattr(self, "get_query") else "COPY" if name in COPY_METHODS else
                 f"SELECT {query}(%s, %s, %s)" if name == "callproc" else query)
-        guard = guard_for(connection, text, arguments[1] if arguments[1:] else options.get("params", options.get("vars")))
+        guard = guard_for(connection, text, *arguments[1:2] or [options.get("params", options.get("vars"))])
         if guard is None:
             return original(self, *arguments, **options)
         is_text = name == "execute" and arguments and type(query) is str and not getattr(self, "name", None)
@@ -78,10 +83,7 @@ def for_postgresql(connection_of: Callable[[Any], Any], name: str, original: Met
 def for_mysql(name: str, original: Method) -> Method:
     """After query(), mysqlclient's cursors read the rows, or the error, with store_result()."""
     def method(connection: Any, *arguments: Any, **options: Any) -> Any:
-        if name == "query":
-            guard = guard_for(connection, arguments[0] if arguments else options.get("sql", options.get("query")))
-        else:
-            guard = (reference := guards.get(id(connection))) and reference()
+        guard = guard_of(connection) if name != "query" else guard_for(connection, [*arguments, *options.values()][0])
         try:
             result = original(connection, *arguments, **options)
         except Exception as error:
@@ -156,7 +158,8 @@ def screen_driver(name: str | None) -> None:
     elif name == "asyncpg":
         wrap(module.Connection, (*ASYNCPG_METHODS, *COPY_METHODS, "copy_from_query"),
              partial(for_postgresql, lambda connection: connection))
-        wrap(module.prepared_stmt.PreparedStatement, ASYNCPG_METHODS, partial(for_postgresql, attrgetter("_connection")))
+        wrap(module.prepared_stmt.PreparedStatement, ASYNCPG_METHODS,
+             partial(for_postgresql, attrgetter("_connection")))
     elif name is not None:
         home = import_module(f"{name}.connections") if name in ("pymysql", "MySQLdb") else module
         wrap(home.Connection, ("query", "store_result"), for_mysql)

@@ -84,9 +84,9 @@ class Session:
 
     is_interrupted = False
 
-    def __init__(self, connection: Connection, guard: Guard, branch: OpenBranch | None, execute: Execute | None) -> None:
+    def __init__(self, given: Connection, guard: Guard, branch: OpenBranch | None, execute: Execute | None) -> None:
         self.database, self.guard, self.branch, self.execute = guard.database, guard, branch, execute
-        self.driver: Any = marks.unwrapped(connection)
+        self.driver: Any = marks.unwrapped(given)
         self.kind = driver_of(self.driver)
         self.identity = self.number, self.descriptor, self.inode = marks.identify(self.driver)
         self.is_postgresql = self.kind in ("psycopg", "psycopg2", "asyncpg")

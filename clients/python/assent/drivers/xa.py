@@ -42,8 +42,8 @@ class XaGuard(Guard):
 
     def note_rows(self, rows: int | None) -> None:
         if rows is not None:
-            self.gap_reads -= rows == 1 or 1 < rows < UNBUFFERED and bool(rules.LISTING_READ.search(self.exclusive_read))
-            self.exclusive_read = ""
+            code, self.exclusive_read = self.exclusive_read, ""
+            self.gap_reads -= rows == 1 or 1 < rows < UNBUFFERED and bool(rules.LISTING_READ.search(code))
 
     def note_error(self, warnings: Iterable[Row]) -> None:
         if self.exclusive_read:
@@ -52,9 +52,9 @@ class XaGuard(Guard):
             self.violation = self.note_kept_writes()
 
     def note_kept_writes(self) -> Mixed:
-        self.kept_writes = Mixed({"reason": "NOT_TRANSACTIONAL",
-                                  "message": f"{self.database}: the block was rolled back, except for any writes to "
-                                             "non-transactional tables. Check those tables, and convert them to InnoDB"})
+        self.kept_writes = Mixed({"reason": "NOT_TRANSACTIONAL", "message": f"{self.database}: the block was rolled "
+                                  "back, except for any writes to non-transactional tables. Check those tables, and "
+                                  "convert them to InnoDB"})
         return self.kept_writes
 
 
@@ -121,7 +121,7 @@ class XaBranch(OpenBranch):
 
     def before(self, statement: str, _: object) -> None:
         """Postpones the begin and the count until the first statement, which often makes the count unnecessary."""
-        if not self.has_started and SET_TRANSACTION.fullmatch(statement):  # The servers accept it only before the begin.
+        if not self.has_started and SET_TRANSACTION.fullmatch(statement):  # It must precede the begin.
             self.level = "-".join(found[0].upper().split()) if (found := LEVEL.search(statement)) else self.level
             return
         self.guard.before = None

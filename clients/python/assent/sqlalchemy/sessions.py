@@ -76,8 +76,7 @@ class Root:
         return txn
 
     def check_engines(self, *, is_writing: bool = False) -> None:
-        txn = self.txn
-        if self.unenlisted and txn and (is_writing or self.own().session.twophase or not txn.empty or any(
+        if self.unenlisted and (txn := self.txn) and (is_writing or self.own().session.twophase or not txn.empty or any(
                 open.guard.entered for open in txn._branches)):
             self._fail(error := RuntimeError(f"the session also uses {self.unenlisted}, which is not enlisted with "
                                              "Assent; enlist it, or give it a session of its own"))
@@ -94,15 +93,10 @@ class SessionAtomic(Atomic):
         self._asked: WeakSet[Connection] = WeakSet()  # SQLAlchemy has asked these to prepare.
 
     def _note_write(self) -> None:
-        try:
-            super()._note_write()
-            refuse_inside("the write of a second session", REMEDY, self._root)
-        except RuntimeError as error:
-            self._root._fail(error)
-            raise
+        super()._note_write()
+        refuse_inside("the write of a second session", REMEDY, self._root)
         self._root.check_engines(is_writing=True)
-        if scope.get().block is not self._root:
-            scope.set(scope.get()._replace(block=self._root))
+        scope.set(scope.get()._replace(block=self._root))
 
     def _join(self, connection: Connection, branch: OpenBranch) -> None:
         if self._is_async:

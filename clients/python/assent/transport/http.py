@@ -4,6 +4,8 @@ import json
 import math
 import os
 import random
+import select
+import socket
 import ssl
 import time
 from collections import defaultdict
@@ -13,7 +15,6 @@ from http.client import HTTPConnection, HTTPException, HTTPResponse, HTTPSConnec
 from typing import Any, Callable, ClassVar, Generator, Iterator, Sequence
 from urllib.parse import quote, urlencode, urlsplit
 
-from .connections import UnixConnection, has_ended
 from .entrance import Entrance
 from ..errors import Aborted, Mixed, Refused, Unknown
 from .gateways import Gateways, Health
@@ -29,6 +30,26 @@ PATIENCE_SECONDS_MIN = 0.5  # However short its branch timeout is, a block waits
 URGENT_PAUSE_SECONDS = 0.1
 OUTAGE_SECONDS = 5.0  # A block may hold locks, so it waits only this long for a cluster that cannot commit.
 BODY_BYTES_MAX = 64 << 20  # beyond it a gateway hangs up before its refusal can be read
+
+
+class UnixConnection(HTTPConnection):
+    def __init__(self, path: str) -> None:
+        super().__init__("localhost")
+        self.path = path
+
+    def connect(self) -> None:
+        self.sock = socket.socket(socket.AF_UNIX)
+        self.sock.settimeout(self.timeout)
+        self.sock.connect(self.path)
+
+
+def has_ended(idle: socket.socket) -> bool:
+    """Gateways close connections that are not used."""
+    if not hasattr(select, "poll"):
+        return bool(select.select([idle], [], [], 0)[0])
+    poll = select.poll()
+    poll.register(idle, select.POLLIN)
+    return bool(poll.poll(0))
 
 
 def base_path(url: str) -> str:

@@ -380,6 +380,8 @@ def configure(mode):
     database = connections["ledger"].settings_dict["NAME"] = "postgres" if mode == "elsewhere" else "bank"
     bank.LEDGER = LEDGER.replace("/bank", f"/{database}")
     connections["ledger"].settings_dict["PASSWORD"] = "wrong" if mode == "locked-out" else ""
+    for name in DATABASES[1:]:  # The scenarios assume the servers' default level.
+        connections[name].settings_dict["OPTIONS"]["isolation_level"] = "repeatable read"
     settings.ASSENT.update(ONE_PHASE=mode != "two-phase", TIME_LIMIT=1 if mode == "limited" else None)
     config.cache_clear()
     return assent.django.client()

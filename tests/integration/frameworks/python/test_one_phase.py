@@ -74,7 +74,8 @@ class OnePhase(Case):
             self.assertRaisesRegex(Exception, "Lock wait", query, "shop", lock)
             return original(branch)
 
-        with mock.patch.object(PsycopgBranch, "commit", autospec=True, side_effect=commit) as spy, self.db.atomic(self.c):
+        spying = mock.patch.object(PsycopgBranch, "commit", autospec=True, side_effect=commit)
+        with spying as spy, self.db.atomic(self.c):
             execute(self.c["shop"], lock)
             execute(ledger, insert(self.id_))
         self.assertEqual((spy.call_count, query("shop", lock)), (1, [(1,)]))
