@@ -399,7 +399,7 @@ class Block(Operations):
             await self._commit_locally() if self._local else await self._commit_prepared()
             self._move("committed")
             self._watch.deadlock = None  # A prepare may have succeeded although it was interrupted.
-            if self._attempt:
+            if self._attempt and enclosing() is None:  # Inside another block, a session can only have read.
                 self._attempt.has_committed = True
             self.committed = self.committed or Commit("", "", 0, "", [], "committed")
             for open in self._readers:

@@ -44,8 +44,8 @@ def code_of(text: str, connection: Any) -> str:
 
 def enters(text: str, connection: Any) -> bool:
     """Whether the statement may lock or write, apart from the package's own."""
-    if not rules.READING_START.match(text):
-        return not (HARMLESS.match(text) or text.startswith(("BEGIN NOT", "DO ")) and "'assent-block-" in text)
+    if not rules.READING_START.match(text) and not HARMLESS.match(text):
+        return not (text.startswith(("BEGIN NOT", "DO ")) and "'assent-block-" in text)
     return bool(rules.LOCKING_WORDS.search(text) and rules.LOCKING_WORDS.search(code_of(text, connection)))
 
 

@@ -118,7 +118,7 @@ class Drivers(Outside):
             with self.assertRaisesRegex(assent.Refused, reason), db.atomic(block, id=self.id_) as t:
                 t.put(self.key, "")
 
-    def test_the_first_block_waits_for_the_name_of_a_slow_gateway(self) -> None:
+    def test_the_first_block_gives_the_gateway_at_least_a_second_for_a_name(self) -> None:
         with mock.patch.object(Transport, "exchange", autospec=True, side_effect=Transport.exchange) as exchange:
             with assent.Client(GATEWAY).atomic(shop=self.connections()["shop"]):
                 self.assertGreaterEqual(exchange.call_args.args[5], 1)
@@ -194,6 +194,17 @@ class Sqlalchemy(Outside):
             self.assertRaisesRegex(RuntimeError, "outside", second.execute, text(insert(self.id_)))
             self.assertRaisesRegex(RuntimeError, "outside", first.commit)
         self.nowhere()
+
+    def test_a_session_that_only_reads_inside_a_block_does_not_prevent_its_retry(self) -> None:
+        ledger, states = self.connections()["ledger"], ["40001"]
+
+        def work(_: object) -> None:
+            with Session(self.engines["shop"]) as reader, reader.begin():
+                reader.execute(text("SELECT 1"))
+            execute(ledger, f"DO $$ BEGIN RAISE SQLSTATE '{states.pop()}'; END $$" if states else insert(self.id_))
+
+        db.retry(lambda: db.atomic(ledger=ledger), work)
+        self.assertEqual(places(self.id_), ["ledger"])
 
     def test_a_raw_connection_of_an_engine_cannot_write_inside_a_block(self) -> None:
         for each in self.engines.values():
