@@ -245,7 +245,7 @@ class Transport:
         was_possible = delivery.is_possible
         decides, first = method in ("PUT", "DELETE"), time.monotonic()
         timeout, urgent_until = timeout or self.timeout, first + (within or 0)
-        for left in [BRIEF_SECONDS] * len(self.urls) if briefly else attempts(timeout, urgent_until):
+        for left in [timeout] * len(self.urls) if briefly else attempts(timeout, urgent_until):
             if (url := self.gateways.choose(holds, self.probe)) is None:
                 continue
             age_ms, is_urgent = int((time.monotonic() - first) * 1000) + 1, time.monotonic() < urgent_until
@@ -254,7 +254,8 @@ class Transport:
             seconds, copy = min(left, self.timeout / 3, 299), Delivery()
             patience = max(within / 4, PATIENCE_SECONDS_MIN) if within and is_urgent else math.inf
             try:
-                response, text = self.exchange(url, method, path, body, seconds, patience, extra, [delivery, copy])
+                response, text = self.exchange(url, method, path, body, seconds, BRIEF_SECONDS if briefly else patience,
+                                               extra, [delivery, copy])
             except (OSError, HTTPException) as error:
                 failure = {"reason": "CONNECTION", "message": f"{url}: {error}", "repeatable": True}
                 self.avoid(url)

@@ -121,7 +121,7 @@ class Drivers(Outside):
     def test_the_first_block_gives_the_gateway_at_least_a_second_for_a_name(self) -> None:
         with mock.patch.object(Transport, "exchange", autospec=True, side_effect=Transport.exchange) as exchange:
             with assent.Client(GATEWAY).atomic(shop=self.connections()["shop"]):
-                self.assertGreaterEqual(exchange.call_args.args[5], 1)
+                self.assertGreaterEqual(min(exchange.call_args.args[5:7]), 1)
 
 
 class Django(Outside):
