@@ -151,6 +151,7 @@ class Trial:
             return False
         return all((verb != "needs" or word in self.traits) and (verb != "call" or "no-calls" not in self.traits)
                    and (verb != "kill" or "no-kills" not in self.traits)
+                   and (verb != "unmarked" or "shop" in self.databases)
                    and (verb != "snapshot" or "no-snapshots" not in self.traits)
                    and (verb not in MODES[1:] or verb in self.traits)
                    and (word not in ("shop", "depot") or word in self.databases) for verb, word in words)
