@@ -5,7 +5,7 @@ import inspect
 import ssl
 import threading
 import time
-from concurrent.futures import Future, ThreadPoolExecutor
+from concurrent.futures import Future
 from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from functools import partial
 from typing import AsyncGenerator, AsyncIterator, Awaitable, Callable, Generator, Mapping, Sequence, TypeVar, cast
@@ -63,7 +63,7 @@ class AsyncAtomic(Block, AsyncTransaction):
 
     async def _wait(self, call: Callable[[], T]) -> T:
         """The shield keeps a commit request that still waits for a thread from being dropped."""
-        answer = asyncio.wrap_future(self._async_client._threads.submit(call))
+        answer = asyncio.wrap_future(self._client._threads.pool.submit(call))
         return await (asyncio.shield(answer) if self._sent else answer)
 
     async def _uninterrupted(self, step: Step[T]) -> T:
@@ -87,10 +87,6 @@ class AsyncClient:
         self._blocking = Client(url, token=token, timeout=timeout, tls=tls, id_prefix=id_prefix, one_phase=one_phase,
                                 combine=combine, time_limit=time_limit)
         self._blocking._threads = Threads(concurrency)
-
-    @property
-    def _threads(self) -> ThreadPoolExecutor:
-        return self._blocking._threads.pool
 
     async def _call(self, function: Callable[[], T]) -> T:
         return await self._blocking._threads.call(function)

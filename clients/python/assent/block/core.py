@@ -156,9 +156,7 @@ class Block(Operations):
 
     async def _take_name(self, database: str, within: float) -> Spare:
         names = self._client._names
-        if spare := names.take_spare(database, within):
-            return spare
-        return await self._wait(lambda: names.request_for_block(database, within))
+        return names.take_spare(database, within) or await self._wait(lambda: names.request_for_block(database, within))
 
     async def _branch_on(self, database: str, connection: Connection, within: float, has_company: bool,
                          make: MakeBranch | None, is_lazy: bool = False) -> OpenBranch:

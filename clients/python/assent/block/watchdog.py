@@ -128,10 +128,6 @@ class Watch:
             session.released.set()
         return interrupted
 
-    def release(self, connections: Iterable[Connection] | None = None) -> None:
-        for session in self.remove(connections):
-            session.release()
-
     def check(self) -> None:
         if not self.is_sealed and (self.is_doomed or time.monotonic() >= self.deadline):
             self.is_overdue = self.deadlock is None

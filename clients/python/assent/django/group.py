@@ -96,8 +96,8 @@ class Group:
         return self.watch
 
     def release(self, alias: Alias) -> None:
-        if self.watch is not None:
-            self.watch.release([alias.driver])
+        for session in self.watch.remove([alias.driver]) if self.watch else ():
+            session.release()
 
     def used(self) -> list[Alias]:
         return [alias for alias in self.members if alias.is_used()]

@@ -32,14 +32,20 @@ def needs_switch(connection: Connection) -> bool:
 
 def is_possible(connection: Connection, distance: Distance) -> bool:
     """The switch costs the server two commands, which only distance makes worthwhile."""
-    is_wanted = distance.is_far and distance.passes_pipelines is not False
-    if needs_switch(connection) and not (is_wanted and all(hasattr(connection, name) for name in SWITCH_NEEDS)):
+    if needs_switch(connection) and not (distance.is_far and distance.passes_pipelines is not False
+                                         and all(hasattr(connection, name) for name in SWITCH_NEEDS)):
         return False
-    return marks.unwrapped(connection) not in refusing
+    return not refusing or marks.unwrapped(connection) not in refusing
 
 
 def through_cursor(connection: Connection, text: str, results: int = 1) -> Iterator[Row]:
     """SQLAlchemy's cursor for asyncio does not say whether another result follows."""
+    if hasattr(connection, "field_count"):  # In mysqlclient, a cursor would cost a tenth of a short transaction.
+        connection.query(text)
+        while True:
+            yield from connection.store_result().fetch_row(0) if connection.field_count() else ()
+            if connection.next_result():
+                return
     with closing(connection.cursor()) as cursor:
         cursor.execute(text)
         while True:

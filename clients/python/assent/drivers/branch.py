@@ -108,7 +108,7 @@ class OpenBranch(ABC):
     def __init__(self, database: str, connection: Connection, names: Names, within: float) -> None:
         self.database, self.given, self.branch, self.names, self.within = database, connection, UNNAMED, names, within
         self.connection = connection if self.is_async else driver_connection(connection)
-        self.session, self.process = self.current_session(), os.getpid()
+        self.session, self.process = self.current_session(self.connection), os.getpid()
         self.guard, self.distance = self.new_guard(database), names.distances[database]
         self.errors: Callable[[], AbstractContextManager[None]] = nullcontext  # A framework translates errors in it.
 
@@ -118,8 +118,8 @@ class OpenBranch(ABC):
         assert self.name is not None
         return self.name.template
 
-    def current_session(self) -> tuple[int, int | None]:
-        connection = self.given if self.is_async else driver_connection(self.given)
+    def current_session(self, connection: Connection = None) -> tuple[int, int | None]:
+        connection = connection or (self.given if self.is_async else driver_connection(self.given))
         return id(connection), connection.thread_id() if hasattr(connection, "thread_id") else None
 
     def note_reconnection(self) -> None:

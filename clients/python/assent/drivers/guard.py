@@ -66,7 +66,8 @@ class Guard:
         if self.before is not None:
             self.before(text, parameters)
         is_query = text.startswith("SELECT ") and ";" not in text
-        if not (is_query and self.entered) and enters(text, connection):
+        may_enter = not is_query or not self.entered and ("for" in (lower := text.lower()) or "lock" in lower)
+        if may_enter and (text.startswith(COMMON[1:]) or enters(text, connection)):
             self.entered = self.entered or tick()
             if self.on_write is not None:
                 self.on_write()

@@ -1,7 +1,6 @@
 """The random numbers that prove which session belongs to a connection (docs/internals/deadlocks.md)."""
 
 import os
-import secrets
 import socket
 from contextlib import suppress
 from functools import lru_cache
@@ -67,7 +66,7 @@ def disconnect(identity: Identity) -> None:
 
 
 def new_mark() -> int:
-    return MARK_MIN + secrets.randbelow(MARK_MIN)
+    return MARK_MIN | int.from_bytes(os.urandom(7)) >> 4
 
 
 def question(database: str, connection: Any) -> str:

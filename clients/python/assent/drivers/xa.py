@@ -1,7 +1,7 @@
 """A branch in MariaDB or MySQL."""
 
 import re
-from contextlib import closing, suppress
+from contextlib import suppress
 from functools import partial
 from typing import Any, Callable, Iterable, Iterator
 
@@ -18,6 +18,7 @@ from .screens import screen_driver
 
 XAER_RMFAIL, XAER_OUTSIDE = (1399,), (1400,)  # How the arguments of these errors of MariaDB and MySQL begin.
 LEVEL = re.compile(r"SERIALIZABLE|REPEATABLE\s+READ|READ\s+\w*COMMITTED", re.I)
+OWN_METHODS = "commit", "rollback", "connect", "begin"
 UNBUFFERED = 1 << 63  # A driver reports more rows than this, or -1, if it has yet to read them.
 
 
@@ -25,7 +26,7 @@ class XaGuard(Guard):
     """The server itself refuses to end a branch early. This guard notes the locks that a prepare could free."""
 
     forbids_end = False
-    has_shared_read = False
+    has_shared_read = has_failed = False
     gap_reads = 0
     exclusive_read = ""  # The last statement, while it counts as a gap read only because its rows are unknown.
     kept_writes: Mixed | None = None  # The outcome of a rollback after a write to a non-transactional table.
@@ -33,7 +34,7 @@ class XaGuard(Guard):
     def see(self, text: str, connection: Any, parameters: object = None) -> None:
         self.exclusive_read = ""
         super().see(text, connection, parameters)
-        if self.entered and (rules.EXCLUSIVE_READ.search(text) or rules.SHARED_READ.search(text)):
+        if self.entered and ("for" in (lower := text.lower()) and "update" in lower or "share" in lower):
             code = code_of(text, connection)
             self.has_shared_read |= bool(rules.SHARED_READ.search(code))
             if rules.EXCLUSIVE_READ.search(code) and not rules.SKIPPING_READ.search(code):
@@ -46,8 +47,8 @@ class XaGuard(Guard):
             self.gap_reads -= rows == 1 or 1 < rows < UNBUFFERED and bool(rules.LISTING_READ.search(code))
 
     def note_error(self, warnings: Iterable[Row]) -> None:
-        if self.exclusive_read:
-            self.note_rows(1)
+        self.has_failed = True
+        self.note_rows(1 if self.exclusive_read else None)
         if any(int(row[1]) in rules.INCOMPLETE_ROLLBACK for row in warnings or ()):
             self.violation = self.note_kept_writes()
 
@@ -77,7 +78,6 @@ class XaBranch(OpenBranch):
         self.driver = marks.unwrapped(self.connection)
 
     def derive_name(self) -> None:
-        """It may wait for the gateway."""
         if self.derived is None:
             self.derived = self.names.derive(self.database, self.within)
             self.branch = Branch(self.derived.text, [f"XA START '{self.derived.text}'"], [])
@@ -92,9 +92,10 @@ class XaBranch(OpenBranch):
         self.begun, self.unused = True, self.driver is self.connection
         if not self.is_lazy:
             self.start_xa(self.has_company() and (self.distance.is_far or not self.unused))
+            self.session = self.current_session()  # The driver may have reconnected for these statements.
+        methods: dict[str, object] = dict.fromkeys(OWN_METHODS, partial(self.guard.refuse, "ending the transaction"))
         self.guard.before = self.before
-        self.guard.attach(self.driver, self.guard.refusals("commit", "rollback", "connect", "begin") | (
-            {"ping": self.ping} if self.unused else {}))
+        self.guard.attach(self.driver, methods | {"ping": self.ping} if self.unused else methods)
 
     def ping(self, *_: object, **__: object) -> None:
         """It must not reconnect."""
@@ -116,8 +117,6 @@ class XaBranch(OpenBranch):
                 raise already_in_transaction(self.database) from error
             raise
         self.writes_before = rows if counts_writes else None
-        if not self.is_lazy:
-            self.session = self.current_session()  # The driver may have reconnected for these statements.
 
     def before(self, statement: str, _: object) -> None:
         """Postpones the begin and the count until the first statement, which often makes the count unnecessary."""
@@ -140,12 +139,8 @@ class XaBranch(OpenBranch):
                 self.guard.is_paused = False
 
     def execute(self, *statements: str) -> None:
-        if self.driver is self.connection and statements[0].startswith(("XA ", "DO ")) and not statements[1:]:
-            self.driver.query(statements[0])  # This is faster than a cursor.
-            return
-        with closing(self.connection.cursor()) as cursor:
-            for statement in statements:
-                cursor.execute(statement)
+        for statement in statements:
+            self.rows(statement)
 
     def run(self, *statements: str) -> Iterator[Row]:
         """Sends the statements in one request if it can. The server skips those after an error."""
@@ -163,18 +158,17 @@ class XaBranch(OpenBranch):
         return self.guard.saw_write or self.writes_before is None or self.rows(rules.COUNT_WRITES) != self.writes_before
 
     async def verify_reader(self) -> None:
-        self.end()
-
-    def end(self) -> None:
         if self.has_started and not self.idle:
             self.execute(f"XA END '{self.branch.name}'")
             self.idle = True
 
     async def commit(self) -> None:
-        self.end()
+        if self.guard.has_failed:  # The connection may already be lost, and the outcome would then be unknown.
+            await self.verify_reader()
         try:
             if self.has_started:
-                list(self.run(f"XA COMMIT '{self.branch.name}' ONE PHASE", rules.RELEASE_MARK % self.guard.mark))
+                list(self.run(*[f"XA END '{self.branch.name}'"] * (not self.idle),
+                              f"XA COMMIT '{self.branch.name}' ONE PHASE", rules.RELEASE_MARK % self.guard.mark))
         except Exception as error:
             if not is_among(error, rules.XA_REJECTIONS):  # Only these errors prove that nothing has committed.
                 raise unknown_commit(self.database, error) from error

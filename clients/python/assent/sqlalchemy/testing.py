@@ -37,6 +37,11 @@ class SessionRehearsal(Rehearsal, SessionAtomic):
         pass
 
 
+def checked(txn: SessionAtomic, commit: Callable[..., None], **named: object) -> None:
+    txn._prepare()
+    commit(**named)
+
+
 active: list[RolledBack] = []
 """One that is inside another, such as a test's inside that of its class, is a savepoint in its transactions."""
 
@@ -74,7 +79,9 @@ class RolledBack:
             root._connection_for_bind = partial(self.join, root._connection_for_bind)
             if root in roots:
                 used_ids = [each.used_ids for each in self.scopes()]
-                roots[root].attach(SessionRehearsal(self.client, False)._begin(used_ids), for_keys=True)
+                txn = roots[root].attach(SessionRehearsal(self.client, False)._begin(used_ids), for_keys=True)
+                if not session.twophase:  # It has no prepare, so this check must precede the release of its savepoints.
+                    root.commit = partial(checked, txn, root.commit)
 
     def scopes(self) -> list[RolledBack]:
         return [each for each in active if each.client is self.client]

@@ -111,7 +111,7 @@ class Cases:
         async def occupy_the_thread():
             for name in URLS:
                 self.db._blocking._names.keep(self.db._blocking._names.request(name, PATIENT)._replace(expiry=math.inf))
-            self.db._threads.submit(release.wait, DEADLINE)
+            self.db._blocking._threads.pool.submit(release.wait, DEADLINE)
 
         self.t = None
         task = asyncio.create_task(self.block(occupy_the_thread))
