@@ -21,6 +21,11 @@ export function inTurn(query) {
   };
 }
 
+/** @param {Query} query One of MariaDB, which returns a single result for all statements. @returns {Batch} */
+export function asCompound(query) {
+  return async (all) => [await query(all.length > 1 ? `BEGIN NOT ATOMIC ${all.join("; ")}; END` : all[0])];
+}
+
 /** @param {object} connection @param {Query} query @param {Query} send It allows several statements. @returns {Batch} */
 function joined(connection, query, send) {
   return async (statements) => {

@@ -30,23 +30,22 @@ export class Client {
 
   /**
    * After `timeoutMs` a call rejects with Unknown; one attempt gets a third of it. `idPrefix` begins the ids that
-   * the client chooses, and so places their receipts. With `onePhase`, a block that needs no coordination commits
-   * without the gateway, and a database's errors at the commit keep their own types.
+   * the client chooses, and so places their receipts. Unless `onePhase` is false, a block that needs no coordination
+   * commits without the gateway.
    * @param {string | string[]} [url]
    * @param {{token?: string, timeoutMs?: number, idPrefix?: string, onePhase?: boolean, combine?: boolean,
    *   strict?: boolean, timeLimitMs?: number}} [options] `combine` allows or forbids the gateway to commit
-   *   transactions in groups. With `strict`, an ORM's transaction becomes part of another only through join().
+   *   transactions in groups. `strict` has no effect, because every client is strict.
    *   `timeLimitMs` is the time limit of all blocks and adopted transactions; by default they have none.
    */
   constructor(url = "http://127.0.0.1:7080", options = {}) {
     requireKnown(options, "token", "timeoutMs", "idPrefix", "onePhase", "combine", "strict", "timeLimitMs");
-    const { token, timeoutMs = 30_000, idPrefix = "", onePhase = false, combine, strict = false } = options;
+    const { token, timeoutMs = 30_000, idPrefix = "", onePhase = true, combine } = options;
     if (typeof (combine ?? false) !== "boolean") throw new TypeError("combine must be true or false");
     if (typeof onePhase !== "boolean") throw new TypeError("onePhase must be true or false");
-    if (typeof strict !== "boolean") throw new TypeError("strict must be true or false");
     this.#transport = new Transport([url].flat(), token, timeoutMs);
     if (combine !== undefined) this.#transport.headers.Prefer = `assent-combine=${combine}`;
-    const settings = { idPrefix, onePhase, strict, timeLimitMs: checkedTimeLimit(options.timeLimitMs) };
+    const settings = { idPrefix, onePhase, adopted: new Set(), timeLimitMs: checkedTimeLimit(options.timeLimitMs) };
     this.#shared = { ...settings, transport: this.#transport, databases: new Map(), budget: new RetryBudget() };
   }
 
@@ -78,7 +77,7 @@ export class Client {
   /**
    * Runs the block once on your own connections. Its statements, and the keys and events that it adds to `txn`,
    * commit together or not at all. If the block throws, everything is rolled back and its error is rethrown.
-   * Inside another block, it joins that one, and resolves before the commit.
+   * Inside another block, it needs the option `join`. A block that joins resolves before the commit.
    * After the commit, `txn.committed` has the results of the block's operations, such as a service's reply.
    * @template {Record<string, object>} S
    * @template T
@@ -102,7 +101,7 @@ export class Client {
    * @param {S} databases As for atomic().
    * @param {(connections: {[N in keyof S]: import("./atomic.js").Connection<S[N]>}, txn: BlockTransaction) =>
    *   T | Promise<T>} block
-   * @param {AtomicOptions} [options] If `id` has a stored abort, the next attempt uses `ID~attempt-2`, and so on.
+   * @param {AtomicOptions} [options]
    * @returns {Promise<T>} The result of the attempt that has committed.
    */
   retry(databases, block, options = {}) {
@@ -125,8 +124,7 @@ export class Client {
   }
 
   /**
-   * Takes charge of the ORMs' own transactions. Others can then join() them. Unless the client is `strict`, so does
-   * a transaction() call inside the callback of another database's transaction(). The client needs `onePhase`.
+   * Takes charge of the ORMs' own transactions. Others can then join() them.
    * @param {Record<string, object>} databases For each participant's name, a TypeORM DataSource or a Sequelize instance.
    */
   adopt(databases) {

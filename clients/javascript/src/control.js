@@ -4,7 +4,6 @@ const LEADING_COMMENTS = /^(?:[\s;]+|--.*|\/\*[^]*?\*\/)*/;
 const ENDS = String.raw`COMMIT|END|ABORT|PREPARE\s+TRANSACTION|ROLLBACK(?!(?:\s+\w+)?\s+TO\b)`;
 const FIRST_STATEMENT = new RegExp(String.raw`^(?:BEGIN(?!\s+NOT\b)|START\s+TRANSACTION|XA|${ENDS})\b`, "i");
 const ANY_STATEMENT = new RegExp(String.raw`(?:^[\s;]*(BEGIN|START\s+TRANSACTION)|(?:^|;)\s*(${ENDS}))\b`, "i");
-const SAVEPOINT = /^\s*(?:SAVEPOINT|(ROLLBACK)(?:\s+\w+)?\s+TO(?:\s+SAVEPOINT)?)\s+["`]?([^"`;\s]+)/i;
 const FUNCTION_BODY = /\bBEGIN\s+ATOMIC\b(?:\s+END\b|[^]*?(?:;\s*END\b|$))/gi;
 /** A stray backslash, a quotation that has swallowed the last semicolon, or punctuation after a command. */
 const MALFORMED = /\\|[^;]$|;\s*(?:COMMIT|END|ABORT|ROLLBACK)\s*[^\s\w;]/i;
@@ -28,7 +27,7 @@ const BARE_CALL = new RegExp(String.raw`^\s*SELECT\s+(?!(?:${BUILT_IN})\s*\()[\w
 
 /** @param {any} argument The first one of a driver's query method. @returns {string | undefined} */
 export function sqlOf(argument) {
-  const sql = argument?.text ?? argument?.sql ?? argument;
+  const sql = argument?.statement?.query ?? argument?.text ?? argument?.sql ?? argument?.cursor?.text ?? argument;
   return typeof sql === "string" ? sql : undefined;
 }
 
@@ -129,13 +128,4 @@ export function readsSession(sql) {
 /** @param {string} sql */
 export function takesAdvisoryLock(sql) {
   return /\b(pg_(try_)?advisory_lock|get_lock)\s*\(/i.test(sql);
-}
-
-/**
- * Returns the name of the savepoint that the statement sets or rolls back to.
- * @param {string} sql
- */
-export function savepointIn(sql) {
-  const found = SAVEPOINT.exec(sql);
-  return found ? { name: found[2].toLowerCase(), rollsBack: Boolean(found[1]) } : undefined;
 }

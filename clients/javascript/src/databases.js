@@ -1,7 +1,7 @@
-// A client's knowledge of one database, from which it names branches without the gateway and judges the distance.
+// A client's knowledge of one database, from which it names branches without the gateway.
 import { monotonicMs } from "./clock.js";
 import { builtin } from "./context.js";
-import { Aborted } from "./errors.js";
+import { Aborted, withoutEffect } from "./errors.js";
 
 /** @typedef {import("./values.js").Branch} Branch */
 /** @typedef {import("./values.js").Template} Template */
@@ -9,11 +9,12 @@ import { Aborted } from "./errors.js";
 
 /** A gateway that does not answer takes at most this share of the application's time. */
 const WAITING_SHARE = 0.01;
-const FASTEST_AGE_MS_MAX = 60_000;
 
 export class Database {
   /** Whether the server is known to take several statements as one. */
   hasCompounds = false;
+  /** Whether a round trip costs more than the work that avoids it. The gateway decides that. */
+  isDistant = false;
   /** Whether some connection has led through a pooler. */
   isPooled = false;
   /** Whether the server was asked if a connection's process id is its own. */
@@ -24,24 +25,11 @@ export class Database {
   /** @type {WeakMap<Branch, {withinMs: number, receivedAt: number, expiry: number}>} */ #terms = new WeakMap();
   /** @type {Map<number, {template: Template, receivedAt: number}>} The last one for each timeout. */ #last = new Map();
   #nextTry = 0;
-  #overlapMs = Infinity;
-  #fastest = { ms: 0, expiry: 0 };
 
   /** @param {string} name @param {import("./transport.js").Transport} transport */
   constructor(name, transport) {
     this.name = name;
     this.transport = transport;
-  }
-
-  /** Whether a round trip costs more than the work that avoids it. */
-  get isDistant() {
-    return this.#fastest.ms >= this.#overlapMs;
-  }
-
-  /** @param {number} ms The duration of one of the package's own requests to the server. */
-  noteRequest(ms) {
-    const now = monotonicMs();
-    if (ms <= this.#fastest.ms || now > this.#fastest.expiry) this.#fastest = { ms, expiry: now + FASTEST_AGE_MS_MAX };
   }
 
   /** @param {number} withinMs @returns {Promise<Branch>} */
@@ -54,12 +42,12 @@ export class Database {
   }
 
   /**
-   * @param {number} withinMs @param {Branch & {template: Template, keep_ms: number, overlap_ms: number}} answer
+   * @param {number} withinMs @param {Branch & {template: Template, keep_ms: number}} answer
    * @returns {Branch}
    */
   receive(withinMs, answer) {
     const receivedAt = monotonicMs();
-    this.#overlapMs = answer.overlap_ms;
+    this.isDistant = answer.template.distant === true;
     this.hasCompounds = answer.template.compound === true;
     this.#terms.set(answer, { withinMs, receivedAt, expiry: receivedAt + answer.keep_ms });
     this.#last.set(withinMs, { template: answer.template, receivedAt });
@@ -81,10 +69,12 @@ export class Database {
 
   /**
    * If no gateway has ever answered, the result is a name that participants ignore.
-   * @param {number} withinMs @returns {Promise<Name>}
+   * @param {number} withinMs @param {boolean} isNeeded Whether the block is known to need such a gateway.
+   * @returns {Promise<Name>}
    */
-  async derive(withinMs) {
+  async derive(withinMs, isNeeded) {
     const start = monotonicMs();
+    if (!this.#last.has(withinMs) && isNeeded) await this.request(withinMs).catch(withoutEffect);
     if (!this.#last.has(withinMs) && start >= this.#nextTry) {
       await this.request(withinMs, true).catch(() => {
         this.#nextTry = start + Math.max(1000, (monotonicMs() - start) / WAITING_SHARE);

@@ -5,27 +5,28 @@ import * as rules from "./rules.js";
 import { attempts } from "./transport.js";
 
 /** @typedef {import("./values.js").Branch} Branch */
+/** @typedef {import("./batch.js").Batch} Batch */
 /** @typedef {(sql: string) => Promise<any>} Query */
 /**
  * @typedef {object} Preparation
  * @property {() => void} kept Is called if the branch may have writes that a rollback does not undo.
- * @property {boolean} isMarked Whether the transaction began with the branch's name.
  * @property {boolean} overlaps Whether the last statement releases a user lock, unless it is the only one.
- * @property {import("./batch.js").Batch} [batch]
+ * @property {Batch} finish Sends the statements that end the branch, and then releases its mark.
  */
 /**
  * @typedef {object} Opening
  * @property {string} [isolationLevel]
  * @property {boolean} [isIdle] Whether the driver knows that no transaction is open.
  * @property {number} [mark] The session must show this mark.
- * @property {boolean} [isCompound] Whether the statements must be sent as one.
  * @property {boolean} [countsWrites]
- * @property {import("./batch.js").Batch} [batch]
+ * @property {Batch} [batch] Sends several statements as one request.
  */
 /**
  * @typedef {object} Rollback
  * @property {() => void} kept As in Preparation.
  * @property {boolean} maybePrepared @property {boolean} [isPrepared] @property {boolean} [isIdle]
+ * @property {boolean} [isDecided] Whether the participant may have ended the prepared branch.
+ * @property {Batch} finish Releases the mark, and then sends the statements, so that their warnings remain.
  * @property {() => Promise<boolean>} [delegate] If the session must not roll back a prepared branch at once, this leaves
  *   it to the participant. If that fails, it resolves to false after the session's rest.
  */
@@ -35,26 +36,22 @@ import { attempts } from "./transport.js";
  * @property {(branch: Branch) => boolean} canRun Whether the branch is for this kind of server.
  * @property {(query: Query, branch: Branch, opening: Opening) => Promise<unknown>} begin It resolves to the session's
  *   counts of writes, if they are wanted and need no further request.
- * @property {(query: Query, branch: Branch) => Promise<void>} verify Throws Mixed if the block ended the transaction.
  * @property {(query: Query, branch: Branch, preparation: Preparation) => Promise<void>} prepare
  * @property {(query: Query, branch: Branch, state: Rollback) => Promise<void>} rollBack
- * @property {(query: Query, branch: Branch, state: Rollback) => Promise<void>} withdraw Rolls the branch back if it is
- *   prepared.
  * @property {(query: Query, branch: Branch) => Promise<void>} [end] Precedes a one-phase commit.
- * @property {(branch: Branch) => string} commit The statement for a one-phase commit.
- * @property {(error: any) => boolean} isRejection Whether this error of that statement proves that nothing committed.
+ * @property {(finish: Batch, branch: Branch) => Promise<any[]>} commit Commits in one phase.
+ * @property {(error: any) => boolean} isRejection Whether an error of that commit proves that nothing committed.
  * @property {(message: string) => object} deadlock Returns the properties of the drivers' error for a deadlock.
  */
 
 export const PG_IN_FAILED_TRANSACTION = "25P02";
 const PG_UNDEFINED_OBJECT = "42704";
-const PG_INVALID_TEXT = "22P02";
 const PG_BUSY = "55000";
 const BUSY_MS_MAX = 5000;
+export const ER_LOCK_DEADLOCK = 1213;
 export const ER_XAER_RMFAIL = 1399;
 const ER_XAER_OUTSIDE = 1400;
 const ER_CANT_CHANGE_TX_CHARACTERISTICS = 1568;
-const MARKER = "pg_catalog.current_setting('assent.branch', true)";
 
 /** @param {any} error @returns {string | undefined} */
 export function sqlstateOf(error) {
@@ -74,7 +71,7 @@ export function statementFailed() {
 export function branchEnded() {
   const message =
     "the block ended its PostgreSQL transaction itself, so its work there may have committed; " +
-    "all other work was rolled back. Check the tables, and remove COMMIT, ROLLBACK and RESET ALL from the block";
+    "all other work was rolled back. Check the tables, and remove COMMIT and ROLLBACK from the block";
   return new Mixed({ reason: "BRANCH_ENDED", message });
 }
 
@@ -107,57 +104,35 @@ export const postgresql = {
   server: "PostgreSQL",
   canRun: (branch) => !mysql.canRun(branch),
 
-  async begin(query, { branch, begin }, { isolationLevel, isIdle, mark }) {
+  async begin(query, { begin }, { isolationLevel, isIdle, mark }) {
     // BEGIN only warns inside a transaction. The two times are equal only in a transaction's first statement.
     const idle = "SELECT (pg_catalog.now() = pg_catalog.statement_timestamp())::text AS idle";
     const result = isIdle || (await query(idle).catch(ignoring(PG_IN_FAILED_TRANSACTION)));
     if (!isIdle && result?.rows[0].idle !== "true") throw alreadyInTransaction();
     const isolation = isolationLevel && `SET TRANSACTION ISOLATION LEVEL ${isolationLevel}`;
-    const marks = [branch && rules.MARK_TRANSACTION(branch, branch), mark && rules.SHOW_MARK(`${mark}`)];
-    await query([...begin, isolation, ...marks].filter(Boolean).join("; "));
+    await query([...begin, isolation, mark && rules.SHOW_MARK(`${mark}`)].filter(Boolean).join("; "));
   },
 
-  async verify(query, { branch }) {
-    const show = `SELECT ${MARKER} AS marker`;
-    const result = await query(show).catch(ignoring(PG_IN_FAILED_TRANSACTION));
-    if (result?.rows[0].marker === branch) return;
-    if (result === undefined && (await query(`ROLLBACK; ${show}`))[1].rows[0].marker !== `committed ${branch}`) {
-      throw statementFailed();
-    }
-    throw branchEnded();
-  },
-
-  async prepare(query, { branch, prepare }, { isMarked }) {
-    // In any other transaction, the cast fails, and the server skips the prepare. A trigger's error has a context.
-    const ended = `the block has ended ${branch}`;
-    const guard = `SELECT (CASE ${MARKER} WHEN '${branch}' THEN '0' ELSE '${ended}' END)::int; `;
-    const results = await query((isMarked ? guard : "") + prepare.join("; ")).catch((error) => {
-      throw error.code === PG_INVALID_TEXT && !error.where ? branchEnded() : error;
-    });
+  async prepare(query, { prepare }) {
+    const results = await query(prepare.join("; "));
     // After a failed statement, PREPARE TRANSACTION rolls back without an error.
     if ([results].flat().at(-1).command !== "PREPARE") throw statementFailed();
   },
 
-  async rollBack(query, { branch }, { maybePrepared, isIdle }) {
-    if (!isIdle) await query("ROLLBACK");
-    if (maybePrepared) await rollBackPrepared(query, branch);
-  },
-
-  async withdraw(query, { branch }) {
-    const { rowCount } = await query(rules.IS_PREPARED(branch));
-    if (rowCount > 0) await rollBackPrepared(query, branch);
+  async rollBack(query, { branch }, { maybePrepared, isIdle, isDecided }) {
+    if (!isIdle && !isDecided) await query("ROLLBACK");
+    if (isDecided ? (await query(rules.IS_PREPARED(branch))).rowCount > 0 : maybePrepared) await rollBackPrepared(query, branch);
   },
 
   deadlock: () => ({ severity: "ERROR", code: "40P01" }),
-  commit: () => "COMMIT",
+  commit: (finish) => finish(["COMMIT"]),
   isRejection: (error) =>
     !/FATAL|PANIC/.test(error.severity) && !rules.INCONCLUSIVE_STATE.test(sqlstateOf(error) ?? ""),
 };
 
-/** @param {Query} query @param {string} statement @param {() => void} kept */
-async function runRollback(query, statement, kept) {
-  /** @type {object[]} */
-  const warnings = (await query(statement)).warningStatus ? await query("SHOW WARNINGS") : [];
+/** @param {Query} query @param {() => void} kept Is called if the last statement has not undone all writes. */
+export async function readWarnings(query, kept) {
+  /** @type {object[]} */ const warnings = await query("SHOW WARNINGS");
   if (warnings.flatMap(Object.values).some((code) => rules.INCOMPLETE_ROLLBACK.includes(Number(code)))) kept();
 }
 
@@ -171,40 +146,39 @@ export const mysql = {
   server: "MariaDB or MySQL",
   canRun: ({ begin }) => begin.some((statement) => statement.startsWith("XA ")),
 
-  async begin(query, { begin }, { isolationLevel, mark, isCompound, countsWrites, batch }) {
+  async begin(query, { begin }, { isolationLevel, mark, countsWrites, batch }) {
     const isolation = isolationLevel && `SET TRANSACTION ISOLATION LEVEL ${isolationLevel}`;
-    const counts = (isCompound || batch) && countsWrites && rules.COUNT_WRITES;
-    const all = [mark && rules.TAKE_MARK(`${mark}`), isolation, ...begin, counts].filter(Boolean).map(String);
+    const counts = batch && countsWrites && rules.COUNT_WRITES;
+    const all = [isolation, ...begin, mark && rules.TAKE_MARK(`${mark}`), counts].filter(Boolean).map(String);
     try {
-      const isOne = isCompound && all.length > 1;
-      const results = await (isOne ? query(`BEGIN NOT ATOMIC ${all.join("; ")}; END`) : (batch ?? inTurn(query))(all));
-      return counts ? results.at(isOne ? 0 : -1) : undefined;
+      /** @type {any} A compound statement has a result of its own after the rows. */
+      const last = (await (batch ?? inTurn(query))(all)).at(-1);
+      return counts ? (Array.isArray(last[0]) && !Array.isArray(last.at(-1)) ? last[0] : last) : undefined;
     } catch (error) {
       ignoring(ER_XAER_OUTSIDE, ER_XAER_RMFAIL, ER_CANT_CHANGE_TX_CHARACTERISTICS)(error);
       throw alreadyInTransaction();
     }
   },
 
-  // The server itself rejects every statement that would commit or roll back an XA transaction.
-  async verify() {},
-
-  deadlock: (sqlMessage) => ({ code: "ER_LOCK_DEADLOCK", errno: 1213, sqlState: "40001", sqlMessage }),
+  deadlock: (sqlMessage) => ({ code: "ER_LOCK_DEADLOCK", errno: ER_LOCK_DEADLOCK, sqlState: "40001", sqlMessage }),
   end: (query, { branch }) => query(`XA END '${branch}'`),
-  commit: ({ branch }) => `XA COMMIT '${branch}' ONE PHASE`,
+  commit: (finish, { branch }) => finish([`XA COMMIT '${branch}' ONE PHASE`]),
   isRejection: (error) => rules.XA_REJECTIONS.includes(error.errno),
 
-  async prepare(query, { prepare }, { kept, overlaps, batch }) {
+  async prepare(query, { prepare }, { kept, overlaps, finish }) {
     try {
-      if ((await (batch ?? inTurn(query))(prepare)).some(hasRows)) kept();
+      if ((await finish(prepare)).some(hasRows)) kept();
     } catch (error) {
       if (overlaps && prepare.length > 1) await query(prepare[prepare.length - 1]).catch(() => {});
       throw error;
     }
   },
 
-  async rollBack(query, { branch }, { maybePrepared, isPrepared, kept, delegate }) {
+  async rollBack(query, { branch }, { maybePrepared, isPrepared, kept, delegate, finish }) {
     const rollBack = () =>
-      runRollback(query, `XA ROLLBACK '${branch}'`, kept).catch(ignoring(...rules.XA_GONE));
+      finish([`XA ROLLBACK '${branch}'`])
+        .then((/** @type {any[]} */ results) => results.at(-1).warningStatus && readWarnings(query, kept))
+        .catch(ignoring(...rules.XA_GONE));
     // XA END fails if the branch has ended already, or after a deadlock. XA ROLLBACK works in both cases.
     const wasOpen = !isPrepared && (await query(`XA END '${branch}'`).catch(() => false));
     if (maybePrepared && !wasOpen && (await delegate?.())) return;
@@ -218,6 +192,4 @@ export const mysql = {
       await query("SET autocommit = 0");
     }
   },
-
-  withdraw: (query, branch, state) => mysql.rollBack(query, branch, state),
 };

@@ -3,11 +3,11 @@ import { mariadbBatch, mysql2Batch } from "./batch.js";
 import { cancelInMysql, cancelInPostgresql, rewordInMysql, rewordInPostgresql } from "./cancel.js";
 import { mysql, postgresql } from "./dialects.js";
 import { followTransactions } from "./inner.js";
-import { newMark } from "./marks.js";
+import { marks } from "./marks.js";
 import { canPost, hasPosted, post } from "./pipeline.js";
-import { checkRead } from "./reads.js";
 import * as rules from "./rules.js";
 import { mysqlTemplate, pgTemplate } from "./standin.js";
+import { tapOf, tapPool } from "./tap.js";
 
 /** @typedef {import("./guard.js").Guard} Guard */
 /**
@@ -15,8 +15,7 @@ import { mysqlTemplate, pgTemplate } from "./standin.js";
  * @property {any} connection The driver's underlying connection, which emits "error".
  * @property {string} driver The name of its package.
  * @property {string} [lacks] A private member of the driver that a cancellation needs, and that is missing.
- * @property {number} [mark] The session's mark, if the session has taken care of that itself.
- * @property {import("./dialects.js").Query} query It bypasses any tap that is added later.
+ * @property {import("./dialects.js").Query} query It bypasses the tap.
  * @property {() => boolean} [isIdle] Whether the driver knows that no transaction is open.
  * @property {() => boolean} [hasFailed] Whether the driver knows that the transaction can only roll back.
  * @property {(sql: string) => Promise<unknown> | undefined} [post] Sends statements of the package so that the next
@@ -24,8 +23,6 @@ import { mysqlTemplate, pgTemplate } from "./standin.js";
  * @property {(database: import("./databases.js").Database) => import("./batch.js").Batch | undefined} [batch]
  *   Returns a way to send several
  *   statements to MySQL that saves round trips, if there is one now.
- * @property {(sql: string) => Promise<unknown> | undefined} [announce] If the driver cannot show its statements, each
- *   statement of the block must be passed to this function, and wait for its promise.
  * @property {() => boolean} [isBusy] Whether a statement or a cursor occupies the connection.
  * @property {() => unknown} [cancel] Asks the server to end the running statement.
  * @property {(properties: object) => () => void} [reword] Gives these properties to the error of a cancelled
@@ -34,8 +31,6 @@ import { mysqlTemplate, pgTemplate } from "./standin.js";
  * @property {(error: unknown) => Promise<unknown>} [translate] Returns a library's counterpart of a driver's error.
  * @property {(guard: Guard, terms: import("./attach/turns.js").Terms) => Promise<{handle: any}>} expose Returns
  *   the object that the block receives.
- * @property {() => void} [watchReads] Marks it as a snapshot's, and passes the other statements of its source to
- *   checkRead().
  * @property {(failure?: {error: unknown}) => void} [settle] Reports the outcome to the driver.
  * @property {() => void} [release] Returns the connection to its pool, if it has one.
  * @property {() => void} discard Closes the connection.
@@ -44,10 +39,8 @@ import { mysqlTemplate, pgTemplate } from "./standin.js";
  * @typedef {object} Driver
  * @property {import("./dialects.js").Dialect} dialect @property {object} identity @property {() => Promise<Session>} open
  * @property {{size: number, template: import("./standin.js").Template}} [pool] Only a plain pool has this.
+ * @property {"knex" | "attached"} [library]
  */
-
-/** @type {WeakMap<object, Set<string>>} For a client of Knex, the ids of the connections that have a snapshot. */
-const knexSnapshots = new WeakMap();
 
 /** @param {any} object @param {string[]} methods */
 function has(object, ...methods) {
@@ -77,7 +70,7 @@ function pgSession(client) {
     connection: client,
     driver: "pg",
     lacks: ["connection", "readyForQuery", "processID", "secretKey"].find((name) => !(name in client)),
-    query: client.query.bind(client),
+    query: tapOf(client).query,
     isIdle: () => transactionStatus(client) === "I" && client.readyForQuery && !hasPosted(client),
     hasFailed: () => transactionStatus(client) === "E",
     post(sql) {
@@ -88,7 +81,7 @@ function pgSession(client) {
     cancel: () => cancelInPostgresql(client),
     reword: (properties) => rewordInPostgresql(client, properties),
     sever: (error) => client.connection?.stream.destroy(error),
-    expose: async (guard, { database }) => ({ handle: guard.wrap(client, database) }),
+    expose: async (guard) => ({ handle: guard.wrap(client) }),
     discard: () => void client.end().catch(() => {}),
   };
 }
@@ -98,7 +91,7 @@ function pgSession(client) {
  * @param {() => Promise<any>} [connect] It opens another one outside the library's pool. @returns {Session}
  */
 function mysqlSession(connection, connect) {
-  const send = connection.connection.query.bind(connection.connection);
+  const send = tapOf(connection.connection).query;
   /** @type {import("./dialects.js").Query} */
   const query = (sql) =>
     new Promise((resolve, reject) => {
@@ -116,7 +109,7 @@ function mysqlSession(connection, connect) {
     cancel: () => cancelInMysql(connection.connection, connect),
     reword: (properties) => rewordInMysql(connection.connection, properties),
     sever: (error = new Error("the block was cancelled")) => connection.connection.stream.destroy(error),
-    expose: async (guard, { database }) => ({ handle: guard.wrap(connection, database) }),
+    expose: async (guard) => ({ handle: guard.wrap(connection) }),
     discard: () => connection.destroy(),
   };
 }
@@ -145,40 +138,24 @@ async function mysqlPoolSession(pool) {
 /** @param {any} pool One of the driver mariadb, which Prisma uses. @returns {Promise<Session>} */
 async function mariadbPoolSession(pool) {
   const connection = await pool.getConnection();
-  // The pool resets each connection. The driver's destroy() sends KILL with this text through another connection.
-  const mark = newMark();
-  connection.query(rules.TAKE_MARK(`${mark}`)).catch(() => {});
+  // The driver's destroy() sends KILL with the text in threadId through another connection.
   const destroy = () => {
     connection.destroy(); // The pool forgets the connection by its real number, and the KILL follows later.
-    connection.info.threadId = rules.KILL_MARKED("CONNECTION", `${mark}`).slice("KILL ".length);
+    connection.info.threadId = rules.KILL_MARKED("CONNECTION", `${marks.get(connection)}`).slice("KILL ".length);
   };
-  const query = (/** @type {string} */ sql) => connection.query({ sql, metaAsArray: false });
+  const query = (/** @type {string} */ sql) => tapOf(connection).query({ sql, metaAsArray: false });
   return {
     connection,
     driver: "mariadb",
-    mark,
     query,
     batch: () => mariadbBatch(connection, query),
-    post: (sql) => connection.query(sql), // This driver pipelines its commands.
-    announce: () => undefined,
-    expose: async (guard, { database }) => ({ handle: guard.wrap(connection, database) }),
+    post: query, // This driver pipelines its commands.
+    expose: async (guard) => ({ handle: guard.wrap(connection) }),
     cancel: destroy,
     sever: destroy,
     release: () => void connection.release().catch(() => {}),
     discard: destroy,
   };
-}
-
-/** @param {any} client The `client` of a Knex instance. @returns {Set<string>} */
-function snapshotsOf(client) {
-  const known = knexSnapshots.get(client);
-  if (known) return known;
-  const ids = new Set();
-  knexSnapshots.set(client, ids);
-  client.on("query", (/** @type {{__knexUid: string, sql: string}} */ { __knexUid, sql }) => {
-    if (!ids.has(__knexUid)) checkRead(client.pool ?? client, sql);
-  });
-  return ids;
 }
 
 /**
@@ -193,23 +170,21 @@ async function knexSession(client, isPostgresql) {
   /** @type {any} */ let transaction;
   const release = () => {
     delete connection.__knexTxId;
-    knexSnapshots.get(client)?.delete(connection.__knexUid);
     client.releaseConnection(connection);
   };
   return {
     ...session,
-    expose: (guard, { database }) =>
+    expose: (guard) =>
       new Promise((resolve, reject) => {
         let begun = false;
         const container = (/** @type {any} */ handle) =>
-          begun && has(transaction, "_resolver", "_rejecter") && "_completed" in transaction && connection.__knexUid
+          begun && has(transaction, "_resolver", "_rejecter") && "_completed" in transaction
             ? (followTransactions(guard, handle), resolve({ handle }))
             : reject(new TypeError("this version of Knex is not supported; see the package's peer dependencies"));
-        transaction = client.transaction(container, { connection: guard.wrap(connection, database, !isPostgresql) });
+        transaction = client.transaction(container, { connection: guard.wrap(connection, isPostgresql) });
         transaction.begin = async () => void (begun = true);
         transaction.catch(reject);
       }),
-    watchReads: () => void snapshotsOf(client).add(connection.__knexUid),
     settle(failure) {
       if (transaction === undefined) return;
       transaction._completed = true;
@@ -234,11 +209,11 @@ function knexDriver(database, knex) {
   }
   const isPostgresql = client.driverName === "pg";
   const dialect = isPostgresql ? postgresql : mysql;
-  return { dialect, identity: client.pool ?? client, open: () => knexSession(client, isPostgresql) };
+  return { dialect, identity: client.pool ?? client, library: "knex", open: () => knexSession(client, isPostgresql) };
 }
 
 /** @param {string} database @param {any} source @param {boolean} [isAttached] @returns {Driver} */
-export function driverOf(database, source, isAttached = false) {
+function recognize(database, source, isAttached) {
   if (isAttached && has(source, "getConnection", "taskQueueSize")) {
     return { dialect: mysql, identity: source, open: () => mariadbPoolSession(source) };
   }
@@ -262,4 +237,15 @@ export function driverOf(database, source, isAttached = false) {
     "a pool or a connection of pg or mysql2, a Knex or Sequelize instance, a TypeORM DataSource, or a result of attach()";
   const hint = has(source, "then") ? "await it first" : `pass ${supported}`;
   throw new TypeError(`${database} is not a supported connection; ${hint}`);
+}
+
+/**
+ * From now on, the package sees the statements of this pool or connection.
+ * @param {string} database @param {any} source @param {boolean} [isAttached]
+ */
+export function driverOf(database, source, isAttached = false) {
+  const driver = recognize(database, source, isAttached);
+  if (has(driver.identity, "escapeIdentifier") || has(driver.identity, "addCommand")) tapOf(driver.identity, driver.identity);
+  else tapPool(driver.identity);
+  return driver;
 }

@@ -1,6 +1,6 @@
 /**
  * @typedef {{reason: string, message: string, id?: string, txid?: string, sqlstate?: string, retry_after?: number,
- *   repeatable?: boolean, outcome?: string}} Failure
+ *   repeatable?: boolean, outcome?: string, committed_in?: string[]}} Failure
  */
 
 export class AssentError extends Error {

@@ -1,66 +1,45 @@
-// Keeps a block from ending its transaction, and from using a connection after the block has ended.
-import { controlInMysql, controlInPostgresql, savepointIn, sqlOf } from "./control.js";
-import { Aborted, invalid } from "./errors.js";
-import { tap } from "./tap.js";
+// Holds a block's state, and keeps the block from ending its transaction or using a connection after its end.
+import { controlInMysql, controlInPostgresql } from "./control.js";
+import { invalid } from "./errors.js";
+import * as rules from "./rules.js";
+import { refuseCall } from "./tap.js";
+
+/** @typedef {keyof typeof rules.BLOCK_STATES} State */
 
 const STATEMENT_METHODS = ["query", "execute", "prepare"];
 const FORBIDDEN_METHODS = ["beginTransaction", "commit", "rollback", "changeUser", "reset", "release"];
 
-/** @param {object} target A connection or a prepared statement. @param {string | undefined} sql */
-export function transactionControlIn(target, sql) {
-  if (sql === undefined || "statement" in target) return undefined;
-  return "escapeIdentifier" in target ? controlInPostgresql(sql) : controlInMysql(sql);
-}
-
 export class Guard {
-  /** Whether the block is still running. */
-  open = true;
+  /** @type {State[]} The states so far. The last one is the present state. */ #states = ["open"];
   /** @type {Error | undefined} The first forbidden call. It fails the transaction even if the block catches it. */
   violation;
   /** @type {Error | undefined} The deadlock or the time limit that has stopped the block. Later statements get it. */
   doom;
-  /** The number of connections on which a library is still at work. */
+  /** Whether the block's function has returned, so that only the hooks before the commit are left. */
+  hasReturned = false;
+  /** The number of inner transactions and connections that are still at work. */
   unfinished = 0;
   /** @type {Promise<unknown>[]} Each settles when a statement that waits for its connection has left. */ unsent = [];
-  /** @type {"wanted" | "required" | undefined} Whether a library needs the context, even with a strict client. */
-  tracking;
-  /** @type {string[]} The database of each inner transaction so far. */ joins = [];
-  /** @type {string[]} The databases in the order in which the block has entered them. */ entered = [];
-  /** @type {Map<object, Map<string, number>>} For each connection, the number of joins before each savepoint. */
-  #savepoints = new Map();
-  /** @type {(() => void)[]} */ #taps = [];
 
-  /** @param {string | undefined} database */
-  enter(database) {
-    if (database !== undefined && !this.entered.includes(database)) this.entered.push(database);
+  get state() {
+    return this.#states[this.#states.length - 1];
   }
 
-  /**
-   * Notes an inner transaction. Its database must commit before the enclosing ones, even if it has joined earlier.
-   * @param {string} database @param {(string | undefined)[]} enclosing
-   */
-  nest(database, enclosing) {
-    this.enter(database);
-    const rest = this.entered.splice(this.entered.indexOf(database));
-    this.entered.push(...rest.sort((a, b) => Number(enclosing.includes(b)) - Number(enclosing.includes(a))));
+  /** Whether the block accepts statements and operations. */
+  get open() {
+    return this.state === "open" && !this.doom;
   }
 
-  /**
-   * Fails the transaction if it returns to a savepoint after which another database has joined, because that
-   * database keeps its work.
-   * @param {object} connection @param {string | undefined} sql
-   * @param {string} [database] That of the connection, if it can join.
-   */
-  noteSavepoint(connection, sql, database) {
-    const savepoint = sql === undefined ? undefined : savepointIn(sql);
-    if (savepoint === undefined) return;
-    const known = this.#savepoints.get(connection) ?? new Map();
-    this.#savepoints.set(connection, known);
-    if (!savepoint.rollsBack) return void known.set(savepoint.name, this.joins.length);
-    const other = this.joins.slice(known.get(savepoint.name) ?? Infinity).find((each) => each !== database);
-    if (other === undefined) return;
-    const message = `a savepoint cannot undo the inner transaction in ${other}; join that outside of the savepoint`;
-    this.violation ??= new Aborted({ reason: "ROLLED_BACK", message });
+  /** @param {State} state */
+  hasReached(state) {
+    return this.#states.includes(state);
+  }
+
+  /** @param {State} next */
+  moveTo(next) {
+    /** @type {string[]} */ const allowed = rules.BLOCK_STATES[this.state];
+    if (!allowed.includes(next)) throw new Error(`internal error: a block that is ${this.state} cannot become ${next}`);
+    this.#states.push(next);
   }
 
   /** @param {string} action */
@@ -72,7 +51,10 @@ export class Guard {
   /** When Promise.all() rejects, its other tasks continue. Their statements would commit by themselves. */
   forbidLate() {
     if (this.doom) return this.doom;
-    return this.refuse("the block has ended; await all of its statements and inner transactions before it returns");
+    return this.refuse(
+      "the block has ended; await all of its statements, operations and inner transactions before it returns, and " +
+        "run later work outside of it",
+    );
   }
 
   /**
@@ -86,54 +68,33 @@ export class Guard {
   }
 
   /**
-   * Refuses the transaction of a library that holds the original pg client, because its COMMIT would end the branch.
-   * @param {object} client @param {boolean} strict Whether to refuse a COMMIT or ROLLBACK even without a BEGIN.
+   * Throws unless the block may make this call. Returns the command that controls the transaction, if that is allowed.
+   * @param {object} connection @param {string | undefined} sql @param {string} method
    */
-  watch(client, strict) {
-    const divert = (/** @type {string} */ sql) => {
-      const control = controlInPostgresql(sql);
-      strict ||= /^(BEGIN|START)/i.test(control ?? "");
-      return control && strict ? Promise.reject(this.forbid(control)) : undefined;
-    };
-    this.#taps.push(tap(client, divert));
-  }
-
-  unwatch() {
-    for (const remove of this.#taps) remove();
-  }
-
-  /** @param {object} target @param {string} method @param {string | undefined} sql */
-  #refusalOf(target, method, sql) {
-    if (!this.open) return this.forbidLate();
-    this.noteSavepoint(target, sql);
-    const action = FORBIDDEN_METHODS.includes(method) ? `${method}()` : transactionControlIn(target, sql);
-    return action === undefined ? undefined : this.forbid(action);
+  admit(connection, sql, method, allowsControl = false) {
+    if (!this.open) throw this.forbidLate();
+    if (FORBIDDEN_METHODS.includes(method)) throw this.forbid(`${method}()`);
+    if (sql === undefined) throw this.refuse("a block must see the SQL of each query; pass a string, or an object with text or sql");
+    const control = "escapeIdentifier" in connection ? controlInPostgresql(sql) : controlInMysql(sql);
+    if (control && !allowsControl) throw this.forbid(control);
+    return control;
   }
 
   /**
-   * Returns a proxy for a connection or a prepared statement.
-   * @param {any} connection @param {string} [database]
-   * @param {boolean} [returnsEmitters] Whether its methods do not return promises.
-   * @returns {any}
+   * Returns a proxy for a connection or a prepared statement, which stops working at the end of the block.
+   * @param {any} connection @param {boolean} [returnsPromises] @returns {any}
    */
-  wrap(connection, database, returnsEmitters = false) {
+  wrap(connection, returnsPromises = true) {
     return new Proxy(connection, {
       get: (target, name) => {
         const member = target[name];
         if (typeof name !== "string" || typeof member !== "function") return member;
         if (!STATEMENT_METHODS.includes(name) && !FORBIDDEN_METHODS.includes(name)) return member;
         return (/** @type {any[]} */ ...args) => {
-          const error = this.#refusalOf(target, name, sqlOf(args[0]));
-          if (error === undefined) {
-            const isStatement = name === "prepare" && !returnsEmitters;
-            if (!isStatement) this.enter(database);
-            const result = member.apply(target, args);
-            return isStatement ? result.then((/** @type {any} */ statement) => this.wrap(statement, database)) : result;
-          }
-          const callback = args.at(-1);
-          if (typeof callback === "function") return queueMicrotask(() => callback(error));
-          if (returnsEmitters || name === "release" || args[0]?.submit) throw error;
-          return Promise.reject(error);
+          const error = this.open ? FORBIDDEN_METHODS.includes(name) && this.forbid(`${name}()`) : this.forbidLate();
+          if (error) return refuseCall(error, args, returnsPromises && name !== "release");
+          const result = member.apply(target, args);
+          return name === "prepare" && returnsPromises ? result.then((/** @type {any} */ each) => this.wrap(each)) : result;
         };
       },
     });

@@ -3,13 +3,15 @@ import * as libraries from "./attach/index.js";
 import * as client from "./client.js";
 import { firstCopy } from "./copies.js";
 import * as errors from "./errors.js";
+import * as escapes from "./outside.js";
 import * as transaction from "./transaction.js";
 import * as values from "./values.js";
 
-const first = firstCopy("index", { libraries, client, errors, transaction, values });
+const first = firstCopy("index", { libraries, client, errors, escapes, transaction, values });
 
 /** @type {typeof libraries.ambient} */ export const ambient = first.libraries.ambient;
 /** @type {typeof libraries.attach} */ export const attach = first.libraries.attach;
+/** @type {typeof escapes.outside} */ export const outside = first.escapes.outside;
 /** @type {typeof values.text} */ export const text = first.values.text;
 /** @typedef {client.Client} Client */
 export const Client = first.client.Client;

@@ -1,6 +1,7 @@
-// Finds out to which inner transaction a hook belongs. Other code of the block may run while such a transaction is open,
-// so only the asynchronous context shows that.
-import { currentInner, runInside, trackUntil } from "./context.js";
+// Finds out to which inner transaction a savepoint, an operation or a hook belongs. Other code of the block may run
+// while such a transaction is open, so only the asynchronous context shows that.
+import { current, runIn } from "./context.js";
+import { wrapMethod } from "./tap.js";
 
 /** @typedef {import("./guard.js").Guard} Guard */
 /** @typedef {{guard: Guard, outer?: Inner, hasFailed: boolean}} Inner */
@@ -16,11 +17,6 @@ export const KYSELY_DERIVATIONS = [
 ];
 const KYSELY_BUILDERS = [...KYSELY_DERIVATIONS, "connection", "transaction", "setIsolationLevel", "setAccessMode"];
 
-/** @param {Inner | undefined} inner @param {Guard} guard That of the hook's block. @returns {boolean} */
-export function isUndone(inner, guard) {
-  return inner !== undefined && ((inner.guard === guard && inner.hasFailed) || isUndone(inner.outer, guard));
-}
-
 /**
  * Makes a library's call that runs a callback in a savepoint.
  * @param {Guard | undefined} guard @param {(...args: any[]) => any} call @param {any[]} args
@@ -28,23 +24,16 @@ export function isUndone(inner, guard) {
  */
 export function callInner(guard, call, args, follow) {
   if (!guard?.open || !args.some((each) => typeof each === "function")) return call(...args);
-  /** @type {Inner} */ const inner = { guard, outer: currentInner(), hasFailed: false };
+  /** @type {Inner} */ const inner = { guard, outer: current()?.inner, hasFailed: false };
+  const inside = (/** @type {() => unknown} */ work) => runIn({ ...current(), inner }, work);
   const enclose = (/** @type {Function} */ callback) => (/** @type {unknown} */ handle) => {
     follow?.(handle);
-    return runInside(inner, () => callback(handle));
+    return inside(() => callback(handle));
   };
-  const result = call(...args.map((each) => (typeof each === "function" ? enclose(each) : each)));
-  const ended = Promise.resolve(result).catch(() => (inner.hasFailed = true));
-  trackUntil(ended);
+  const result = inside(() => call(...args.map((each) => (typeof each === "function" ? enclose(each) : each))));
+  Promise.resolve(result).catch(() => (inner.hasFailed = true));
   // The new promise reports a rejection that the application does not handle. Knex returns an object of its own.
   return result instanceof Promise ? result.then() : result;
-}
-
-/** @param {any} target @param {string} name @param {(call: (...args: any[]) => any, args: any[]) => unknown} around */
-export function wrapMethod(target, name, around) {
-  const call = target[name]?.bind(target);
-  const value = (/** @type {unknown[]} */ ...args) => around(call, args);
-  if (call) Object.defineProperty(target, name, { value, configurable: true, writable: true });
 }
 
 /** @param {Guard} guard @param {any} handle An instance or a transaction of Drizzle, or a transaction of Knex. */

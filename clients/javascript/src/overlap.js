@@ -2,18 +2,14 @@
 //
 // Once the request may have left, a prepared branch can be committed at any moment, even if its prepare reports an
 // error. The gateway's answer is therefore the outcome, unless a server has proved that it has prepared nothing.
-import { clearTimeout, monotonicMs, setImmediate, setTimeout } from "./clock.js";
-import { Aborted, Mixed, Unknown } from "./errors.js";
+import { clearTimeout, setImmediate, setTimeout } from "./clock.js";
+import { Mixed, Unknown } from "./errors.js";
 
 /** @typedef {import("./part.js").Part} Part */
-
-/** A participant waits this long for a prepare that it cannot see running. */
-const PARTICIPANT_WAIT_MS = 1000;
 
 export class Overlap {
   /** @type {Promise<unknown> | undefined} It resolves when the commit request has ended in any way. */ answered;
   /** @type {Map<Part, unknown>} */ #errors = new Map();
-  /** @type {Part[]} Their prepares have succeeded, but perhaps too late. */ #slow = [];
   /** @type {(error: unknown) => void} */ #stopWaiting = () => {};
   #writers;
 
@@ -29,10 +25,8 @@ export class Overlap {
 
   /** @param {Part} part @param {string} id @param {boolean} overlaps */
   async #prepare(part, id, overlaps) {
-    const start = monotonicMs();
     try {
       await part.prepare(id, overlaps);
-      if (overlaps && monotonicMs() - start > PARTICIPANT_WAIT_MS) this.#slow.push(part);
     } catch (error) {
       if (part.isAbandoned) return;
       this.#errors.set(part, error);
@@ -76,8 +70,6 @@ export class Overlap {
       });
     } catch (error) {
       await this.#finish(prepares);
-      const slow = [...this.#slow, ...this.#writers.filter((part) => part.isAbandoned)];
-      if (error instanceof Aborted) for (const { database } of slow) database.noteRequest(0);
       if (this.isRejected || !(error instanceof Unknown || error instanceof Mixed)) this.#requireNoError();
       throw error;
     }

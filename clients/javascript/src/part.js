@@ -1,29 +1,28 @@
 // One database's part of a transaction.
+import { asCompound, inTurn } from "./batch.js";
 import { interrupt, requireHooks, unlessAborted, unlessSilent } from "./cancel.js";
 import { monotonicMs, setTimeout } from "./clock.js";
 import { noteConflict } from "./conflicts.js";
-import { PG_IN_FAILED_TRANSACTION, branchEnded, mysql, postgresql } from "./dialects.js";
-import { sqlstateOf, statementFailed } from "./dialects.js";
+import { ER_LOCK_DEADLOCK, PG_IN_FAILED_TRANSACTION, branchEnded, mysql, postgresql } from "./dialects.js";
+import { readWarnings, sqlstateOf, statementFailed } from "./dialects.js";
 import { Aborted, AssentError, Mixed, Refused, Unknown, invalid } from "./errors.js";
-import { isPoolerId, marks, newMark, rememberMark } from "./marks.js";
+import { isPoolerId, marks, newMark } from "./marks.js";
 import * as rules from "./rules.js";
+import { tapOf } from "./tap.js";
 import { hex } from "./values.js";
 import { PostgresqlWrites, XaWrites } from "./writes.js";
 
 /** @typedef {import("./values.js").Branch} Branch */
 
-/** @type {WeakSet<object>} The connections on which a block is running. */
-export const busy = new WeakSet();
+const LEVEL = /READ.(UN)?COMMITTED|REPEATABLE.READ|SERIALIZABLE/i;
 
 export class Part {
   /** @type {"idle" | "begun" | "preparing"} */ #state = "idle";
   #usable = true;
-  /** Whether the branch began without the gateway, as it does with onePhase. */
-  #local = false;
   /** @type {import("./databases.js").Name | undefined} */ #derived;
-  /** @type {PostgresqlWrites | XaWrites | undefined} */ #writes;
-  /** Whether the server has confirmed a rollback before any prepare, so that the name is unused. */
-  #undone = false;
+  #writes;
+  /** @type {"shared" | "gap" | undefined} A lock that MariaDB may free at the prepare. */ #weakLock;
+  /** @type {string | undefined} The isolation level, if the package or an ORM has set it. */ level;
   /** Whether a prepare has failed, and may have left a transaction on the connection. */
   #needsRollback = false;
   /** Whether the server has proved that the branch is not prepared, and never will be. */
@@ -35,7 +34,6 @@ export class Part {
   #isPrepared = false;
   #prepareEndedAt = 0;
   /** @type {number | undefined} The mark that the session shows. */ #mark;
-  /** @type {Promise<void> | undefined} */ #verified;
   /** @type {Error | undefined} */ #connectionError;
   /** @type {Error | undefined} */ #statementError;
   /** @type {Branch} */ branch = { branch: "", begin: ["BEGIN"], prepare: [] };
@@ -56,47 +54,71 @@ export class Part {
     this.mixed = new Mixed({ reason: "NOT_TRANSACTIONAL", message });
   };
 
-  #timedQuery = (/** @type {string} */ sql) => this.#timed(monotonicMs(), this.session.query(sql));
-
   /** The block starts at once, and the server runs its first statement only if this one succeeds. */
   #postBegin = async (/** @type {string} */ sql) => {
-    const start = monotonicMs();
-    const posted = this.session.post?.(sql);
-    if (posted) this.#timed(start, posted).catch(() => (this.#usable = false));
-    else await this.#timedQuery(sql);
+    if (!this.session.post?.(sql)?.catch(() => (this.#usable = false))) await this.session.query(sql);
   };
 
   /**
-   * @param {import("./databases.js").Database} database @param {import("./dialects.js").Dialect} dialect
-   * @param {import("./drivers.js").Session} session @param {number} withinMs
+   * @param {import("./unit.js").Unit} unit @param {string} name @param {import("./dialects.js").Dialect} dialect
+   * @param {import("./drivers.js").Session} session @param {boolean} hasCompany Whether other parts may follow.
+   * @param {import("./tap.js").User} [link] It has the connection, and passes its statements on.
    */
-  constructor(database, dialect, session, withinMs) {
-    if (busy.has(session.connection)) {
-      throw invalid(`the connection for ${database.name} is in use by another atomic() block; pass a pool instead`);
-    }
-    busy.add(session.connection);
+  constructor(unit, name, dialect, session, hasCompany, link) {
+    const tap = tapOf(session.connection);
+    if (tap.user !== link) throw invalid(`the connection for ${name} is in use by another block; pass a pool instead`);
+    tap.user ??= this;
     requireHooks(session);
     session.connection.on("error", this.#noteLoss);
     session.connection.connection?.on("errorMessage", this.#noteStatementError);
-    this.database = database;
+    this.unit = unit;
+    this.database = unit.database(name);
     this.dialect = dialect;
     this.session = session;
-    this.withinMs = withinMs;
+    this.withinMs = unit.withinMs;
+    this.hasCompany = hasCompany;
+    this.hear = dialect === mysql ? this.#hear : undefined;
+    this.#writes = dialect === mysql ? new XaWrites(session, hasCompany) : new PostgresqlWrites(session);
   }
 
-  /** @param {number} start @param {Promise<any>} request */
-  #timed(start, request) {
-    return request.then((result) => {
-      this.database.noteRequest(monotonicMs() - start);
-      return result;
-    });
+  /**
+   * Receives each of the block's statements before it is sent. It returns and throws what Guard.admit() does.
+   * @param {string | undefined} sql @param {string} method
+   */
+  admit(sql, method, allowsControl = false) {
+    const { guard, used, entered, savepoints } = this.unit;
+    const control = guard.admit(this.session.connection, sql, method, allowsControl);
+    if (control || sql === undefined) return control;
+    used.add(this);
+    if (!entered.has(this) && (!rules.READING_START.test(sql) || rules.LOCKING_WORDS.test(sql))) entered.add(this);
+    savepoints.observe(this.database.name, sql, this.dialect === mysql);
+    this.#writes.note(sql);
+    return undefined;
   }
 
-  /** MariaDB's compound statements need none. @returns {import("./batch.js").Batch | undefined} */
+  /** @param {string} sql @param {any} error @param {number} rows */
+  #hear(sql, error, rows) {
+    if (error?.errno === ER_LOCK_DEADLOCK) readWarnings(this.session.query, this.#noteKeptWrites).catch(() => {});
+    if (error) return;
+    if (rules.SHARED_READ.test(sql)) this.#weakLock = "shared";
+    if (this.#weakLock || !rules.EXCLUSIVE_READ.test(sql) || rules.SKIPPING_READ.test(sql)) return;
+    if (rows === 0 || rules.RANGE_READ.test(sql) || (rows > 1 && !rules.LISTING_READ.test(sql))) this.#weakLock = "gap";
+  }
+
+  /** @returns {import("./batch.js").Batch | undefined} */
   get #batch() {
-    const batch = this.database.hasCompounds ? undefined : this.session.batch?.(this.database);
-    return batch && ((/** @type {string[]} */ statements) => this.#timed(monotonicMs(), batch(statements)));
+    return this.database.hasCompounds ? asCompound(this.session.query) : this.session.batch?.(this.database);
   }
+
+  /** @param {string[]} statements They end the branch, and so its mark. */
+  #finish = async (statements, releasesFirst = false) => {
+    const release = marks.has(this.session.connection) ? [rules.RELEASE_MARK(`${this.#mark}`)] : [];
+    const all = releasesFirst ? [...release, ...statements] : [...statements, ...release];
+    const results = await (this.#batch ?? inTurn(this.session.query))(all);
+    marks.delete(this.session.connection);
+    this.#mark = undefined;
+    return results;
+  };
 
   /** @returns {import("./dialects.js").Rollback} */
   get #rollback() {
@@ -109,117 +131,68 @@ export class Part {
       return false;
     };
     const maybePrepared = this.#state === "preparing" && !this.isRejected;
-    const isIdle = this.session.isIdle?.();
-    return { maybePrepared, isPrepared: this.#isPrepared, kept: this.#noteKeptWrites, isIdle, delegate };
+    const [isIdle, finish] = [this.session.isIdle?.(), (/** @type {string[]} */ all) => this.#finish(all, true)];
+    return { maybePrepared, isPrepared: this.#isPrepared, kept: this.#noteKeptWrites, isIdle, delegate, finish };
   }
 
-  /** @param {Branch} fresh */
-  #accept(fresh) {
-    if (!this.dialect.canRun(fresh)) {
-      throw invalid(
-        `${this.database.name} is not a ${this.dialect.server} database; check which connection you pass for it`,
-      );
-    }
-    if (this.#derived) this.database.requireValid(fresh, this.#derived);
-    this.branch = this.#derived ? { ...fresh, branch: this.#derived.text } : fresh;
-  }
-
-  /** @param {Branch | undefined} branch @param {boolean} hasCompany @param {string} [isolationLevel] */
-  async begin(branch, hasCompany, isolationLevel) {
-    this.#local = branch === undefined;
-    if (branch) this.#accept(branch);
-    else if (this.dialect === mysql) {
-      const { text } = (this.#derived = await this.database.derive(this.withinMs));
+  /** @param {string} [isolationLevel] @param {string} [first] The first statement, if it is known. */
+  async begin(isolationLevel, first = "") {
+    const { unit, session, database, dialect } = this;
+    this.level = dialect === mysql && unit.lessons.keepsLocks ? LEVEL.exec(rules.KEEP_LOCKS)?.[0] : isolationLevel;
+    if (dialect === mysql) {
+      const { text } = (this.#derived = await database.derive(this.withinMs, unit.needsAssent));
       this.branch = { branch: text, begin: [`XA START '${text}'`], prepare: [] };
-    }
-    if (this.#local && this.dialect === postgresql) this.#writes = new PostgresqlWrites(this.session);
-    else if (this.#local && hasCompany) this.#writes = new XaWrites(this.session);
-    const { session, database } = this;
+    } else if (!database.hasAskedForPooler || isPoolerId(session.connection.processID)) await this.#askForPooler();
+    if (!unit.guard.open) throw unit.guard.forbidLate();
     const isIdle = session.isIdle?.();
-    if (!database.hasAskedForPooler && this.dialect === postgresql) await this.#askForPooler();
-    const query = isIdle && database.isDistant ? this.#postBegin : this.#timedQuery;
-    const mark = this.#markToShow(hasCompany || !this.#local);
-    const isCompound = database.hasCompounds && (database.isDistant || mark !== undefined);
-    const countsWrites = this.#writes && database.isDistant;
-    let counts;
+    const mark = dialect === mysql || database.isPooled ? newMark() : undefined;
+    const countsWrites = this.hasCompany && database.isDistant && !rules.WRITING_STATEMENT.test(first);
     try {
-      const opening = { isolationLevel, isIdle, mark, isCompound, countsWrites, batch: this.#batch };
-      counts = await this.dialect.begin(query, this.branch, opening);
+      const opening = { isolationLevel: this.level, isIdle, mark, countsWrites, batch: this.#batch };
+      this.#writes.begun(await dialect.begin(isIdle && database.isDistant ? this.#postBegin : session.query, this.branch, opening));
       this.#state = "begun";
-      this.#noteMark(mark);
+      if ((this.#mark = mark) && dialect === mysql) marks.set(session.connection, mark);
     } catch (error) {
       // The caller's own open transaction is left alone. A pool must not keep a connection that has one.
-      this.#usable = error instanceof Refused && this.session.release === undefined;
+      this.#usable = error instanceof Refused && session.release === undefined;
       throw error;
     }
-    await this.#writes?.begun(counts);
   }
 
   /** A pooler's random number can look like a process id. The transaction's begin reports any failure. */
   async #askForPooler() {
     const { processID } = this.session.connection;
-    if (isPoolerId(processID)) return;
+    if (isPoolerId(processID)) return void (this.database.isPooled = true);
     const result = await this.session.query(rules.IS_OWN_PROCESS(`${processID}`)).catch(() => {});
     this.database.hasAskedForPooler ||= result !== undefined;
     this.database.isPooled ||= result?.rowCount === 0;
   }
 
-  /**
-   * In PostgreSQL, only a transaction that goes through a pooler, and that Assent coordinates, needs a mark.
-   * @param {boolean} isCoordinated
-   */
-  #markToShow(isCoordinated) {
-    const { session, database } = this;
-    if (this.dialect === mysql) return session.mark || marks.has(session.connection) ? undefined : newMark();
-    database.isPooled ||= isPoolerId(session.connection.processID);
-    return database.isPooled && isCoordinated ? newMark() : undefined;
-  }
-
-  /** @param {number | undefined} shown A user lock lasts as long as its connection. */
-  #noteMark(shown) {
-    const { connection, mark = marks.get(connection) } = this.session;
-    if (shown && this.dialect === mysql) rememberMark(connection, shown);
-    this.#mark = shown ?? mark;
-  }
-
-  /** Call this when a second part joins the unit. */
-  noteCompany() {
-    const mark = this.#state === "begun" && !this.#mark && !this.session.hasFailed?.() && this.#markToShow(true);
-    if (!mark || this.dialect === mysql) return;
-    const sql = rules.SHOW_MARK(`${(this.#mark = mark)}`);
-    (this.session.post?.(sql) ?? this.session.query(sql)).catch(() => {}); // The next statement reports a failure.
-  }
-
-  /** The server is asked once, because that ends a transaction that has failed. */
   #verify() {
-    if (!this.#local) return (this.#verified ??= this.dialect.verify(this.session.query, this.branch));
+    if (this.#state === "begun" && (this.#writes.hasEnded || this.session.isIdle?.())) throw branchEnded();
     if (this.#connectionError) throw this.#connectionError;
-    if (this.#state === "begun" && this.session.isIdle?.()) throw branchEnded();
-    return undefined;
   }
 
   /** @template T @param {string} verb @param {() => Promise<T>} step */
   async #attempt(verb, step) {
     try {
-      if (this.#local) this.#verify(); // Any other branch is verified in the request of its prepare.
+      this.#verify();
       return await step();
     } catch (/** @type {any} */ cause) {
       if (cause instanceof AssentError) throw cause;
       const native = (cause.code === PG_IN_FAILED_TRANSACTION && this.#statementError) || cause;
-      if (this.#local && sqlstateOf(native)) throw (this.nativeError = noteConflict(native, native, this.session));
+      if (sqlstateOf(native)) throw (this.nativeError = noteConflict(native, native, this.session));
       const message = `${this.database.name} could not ${verb} the transaction: ${cause.message}`;
-      const error = new Aborted({ reason: "SQL_FAILED", message, sqlstate: sqlstateOf(cause) }, { cause });
-      throw noteConflict(error, native, this.session);
+      throw new Aborted({ reason: "SQL_FAILED", message }, { cause });
     }
   }
 
   hasWritten() {
-    return this.#attempt("commit", async () => this.#writes?.hasWritten() ?? true);
+    return this.#attempt("commit", () => this.#writes.hasWritten());
   }
 
   /** Ends the work of a branch that will not be prepared. Its locks remain. */
   end() {
-    this.#writes?.close();
     return this.#attempt("commit", async () => this.dialect.end?.(this.session.query, this.branch));
   }
 
@@ -227,7 +200,7 @@ export class Part {
   commit() {
     return this.#attempt("commit", async () => {
       if (this.dialect === postgresql) this.#state = "idle"; // Even a COMMIT that fails ends the transaction.
-      const result = await this.session.query(this.dialect.commit(this.branch)).catch((cause) => {
+      const [result] = await this.dialect.commit(this.#finish, this.branch).catch((cause) => {
         if (this.dialect.isRejection(cause)) throw cause;
         this.#state = "idle";
         this.#usable = false;
@@ -240,12 +213,22 @@ export class Part {
   }
 
   /**
-   * Gets the statements for prepare(), unless the branch began with them.
+   * Gets the statements for prepare(), and throws if that would free a lock.
    * @param {AbortSignal} [signal] It ends the wait for the gateway.
    */
   async plan(signal) {
-    if (this.#local) this.#accept(await unlessAborted(signal, () => this.database.take(this.withinMs)));
-    this.#writes?.close();
+    const { database, dialect } = this;
+    const fresh = await unlessAborted(signal, () => database.take(this.withinMs));
+    if (!dialect.canRun(fresh))
+      throw invalid(`${database.name} is not a ${dialect.server} database; check which connection you pass for it`);
+    if (this.#derived) database.requireValid(fresh, this.#derived);
+    this.branch = { ...fresh, branch: this.#derived?.text ?? fresh.branch };
+    if (!this.#weakLock || fresh.template?.keeps_locks) return;
+    const shown = this.level ?? (await this.#attempt("prepare", () => this.session.query(rules.SESSION_ISOLATION)));
+    const level = LEVEL.exec(JSON.stringify(shown))?.[0] ?? "";
+    if (/^SER/i.test(level) || (this.#weakLock === "gap" && /^READ/i.test(level))) return;
+    this.unit.lessons.keepsLocks = true;
+    throw new Aborted({ reason: "LOCK_NOT_KEPT", message: rules.LOCK_ADVICE(database.name), repeatable: true });
   }
 
   /**
@@ -264,11 +247,11 @@ export class Part {
     const { branch, template } = this.branch;
     const statements = /** @type {string[]} */ (overlaps ? template?.overlapped : template?.prepare);
     const prepare = statements.map((each) => each.replaceAll("{name}", branch).replaceAll("{id}", hex(id)));
-    const preparation = { kept: this.#noteKeptWrites, isMarked: !this.#local, overlaps, batch: this.#batch };
+    const preparation = { kept: this.#noteKeptWrites, overlaps, finish: this.#finish };
     return this.#attempt("prepare", () => {
       this.#state = "preparing";
       this.isPreparing = true;
-      return this.dialect.prepare(this.#timedQuery, { ...this.branch, prepare }, preparation).then(
+      return this.dialect.prepare(this.session.query, { ...this.branch, prepare }, preparation).then(
         () => this.#endPrepare(true),
         (error) => this.#failPrepare(error),
       );
@@ -291,16 +274,8 @@ export class Part {
       const message = `${error.message}; ${rules.NOTIFY_ADVICE}`;
       Object.assign(error, { message, stack: error.stack?.replace(error.message, message) });
     }
-    const hadFailed = error.code === PG_IN_FAILED_TRANSACTION;
-    this.isRejected = hadFailed || error instanceof Mixed || rules.REJECTED_PREPARE.test(sqlstateOf(error) ?? "");
-    try {
-      // The transaction that has failed may be one that the block began after a commit.
-      if (hadFailed && !this.#local) await this.#verify();
-      throw error;
-    } catch (cause) {
-      if (cause instanceof Mixed) this.mixed = cause;
-      throw cause;
-    }
+    this.isRejected = rules.REJECTED_PREPARE.test(error.code === PG_IN_FAILED_TRANSACTION ? error.code : (sqlstateOf(error) ?? ""));
+    throw error;
   }
 
   /** Whether the connection has broken, or must be closed. */
@@ -344,33 +319,36 @@ export class Part {
 
   /** If the rollback fails, the connection is closed, and the participant rolls a prepared branch back. */
   async rollBack() {
-    this.#writes?.close();
     if (this.#state === "idle" || this.isAbandoned) return;
     this.#needsRollback = false;
     try {
-      if (this.#state === "begun") await this.#verify();
+      this.#verify();
     } catch (error) {
       if (error instanceof Mixed) this.mixed = error;
     }
-    await this.dialect.rollBack(this.session.query, this.branch, this.#rollback).catch(() => (this.#usable = false));
-    this.#undone = this.#usable && this.#state === "begun";
+    try {
+      await this.dialect.rollBack(this.session.query, this.branch, this.#rollback);
+      if (marks.has(this.session.connection)) await this.#finish([]);
+    } catch {
+      this.#usable = false;
+    }
   }
 
   /** Rolls back a branch that cannot commit. No participant would end one that is in the wrong database. */
   async withdraw() {
     if (this.isAbandoned) return;
     if (this.#needsRollback) await this.rollBack();
-    else await this.dialect.withdraw(this.session.query, this.branch, { ...this.#rollback, kept() {} }).catch(() => {});
+    else await this.dialect.rollBack(this.session.query, this.branch, { ...this.#rollback, isDecided: true, kept() {} }).catch(() => {});
   }
 
   /** @param {{error: unknown}} [failure] */
   close(failure) {
-    this.#writes?.close();
-    if (this.#undone && !this.#local && !this.mixed) this.database.spares.push(this.branch);
-    this.#undone = false;
-    busy.delete(this.session.connection);
+    const tap = tapOf(this.session.connection);
+    if (tap.user === this) tap.user = undefined;
+    this.#writes.close();
     this.session.connection.connection?.off("errorMessage", this.#noteStatementError);
     this.session.settle?.(failure);
+    if (marks.has(this.session.connection)) this.#usable = false;
     if (!this.#usable || (this.#needsRollback && !this.session.isIdle?.())) return this.session.discard();
     this.session.connection.off("error", this.#noteLoss);
     this.session.release?.();

@@ -1,9 +1,6 @@
 // Runs a block again after a failure that has committed nothing and may not recur.
-import { atomic } from "./atomic.js";
+import { atomic, explainFailure } from "./atomic.js";
 import { clearTimeout, monotonicMs, setTimeout } from "./clock.js";
-import { currentUnit } from "./context.js";
-import { Aborted, AssentError, Mixed, Unknown, failures } from "./errors.js";
-import * as rules from "./rules.js";
 import { mayRecover } from "./transient.js";
 
 const PAUSE_MS_FIRST = 10;
@@ -44,33 +41,6 @@ function pause(ms, signal) {
 }
 
 /**
- * ID_REUSED from retry() always means that the id has committed, so this takes the place of another outcome.
- * @param {any} error @param {import("./unit.js").Unit} [unit]
- */
-function explainReuse(error, unit) {
-  const failure = failures.get(error);
-  if (failure?.reason !== "ID_REUSED" || !unit?.hasRequestedCommit || failure.outcome === "committed") return error;
-  const options = { cause: error };
-  if (failure.outcome === "aborted") return new Aborted({ ...failure, reason: "CONFLICT" }, options);
-  if (failure.outcome === "mixed") return new Mixed({ ...failure, reason: "MIXED" }, options);
-  return new Unknown({ ...failure, reason: "FORGOTTEN" }, options);
-}
-
-/**
- * Looks up the id, because the block may have failed after it has seen the writes of another call with that id. If the
- * lookup fails, the block's error is still true of this call.
- * @param {unknown} error @param {import("./unit.js").Unit} unit @param {string} id
- */
-async function explainFailure(error, unit, id) {
-  try {
-    await unit.lookUp(id.replace(rules.ATTEMPT_SUFFIX, ""));
-  } catch (/** @type {any} */ lookup) {
-    if (lookup instanceof Mixed || lookup.reason === "ID_REUSED") return Object.assign(lookup, { cause: error });
-  }
-  return error;
-}
-
-/**
  * Implements Client.retry().
  * @template T
  * @param {import("./unit.js").Shared} shared @param {object} sources
@@ -78,23 +48,17 @@ async function explainFailure(error, unit, id) {
  * @param {import("./atomic.js").AtomicOptions} options @returns {Promise<T>}
  */
 export async function retry(shared, sources, block, options) {
-  const isInner = options.join !== false && (options.join ?? currentUnit()) !== undefined;
-  const firstBegan = monotonicMs();
+  const [firstBegan, lessons] = [monotonicMs(), {}];
   let deadline;
   for (let spreadMs = PAUSE_MS_FIRST; ; ) {
-    /** @type {import("./atomic.js").Attempt} */ const attempt = { firstBegan };
+    /** @type {import("./atomic.js").Attempt} */ const attempt = { firstBegan, lessons };
     try {
       const result = await atomic(shared, sources, block, options, attempt);
       shared.budget.earn();
       return result;
-    } catch (caught) {
-      const { unit, hasRun } = attempt;
-      const error = explainReuse(caught, unit);
+    } catch (/** @type {any} */ error) {
       if (options.signal?.aborted) throw error;
-      const isTemporary = mayRecover(error, attempt);
-      const hasFailedWork = hasRun && !unit?.hasRequestedCommit && !(error instanceof AssentError);
-      if (unit?.chosenId && hasFailedWork && !isTemporary) throw await explainFailure(error, unit, unit.chosenId);
-      if (isInner || !isTemporary) throw error;
+      if (!mayRecover(error, attempt)) throw await explainFailure(error, attempt);
       deadline ??= monotonicMs() + shared.transport.timeoutMs;
       const waitMs = Math.max(shared.budget.spend(), 1000 * (error.retryAfter ?? 0)) + Math.random() * spreadMs;
       if (monotonicMs() + waitMs >= deadline) throw error;

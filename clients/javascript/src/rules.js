@@ -3,6 +3,38 @@
 /** @param {string} text @returns {(...values: string[]) => string} */
 const template = (text) => (...values) => text.replace(/%s/g, () => values.shift() ?? "");
 
+// For each state of a block, the states that can follow it. The last four are the answers.
+export const BLOCK_STATES = {
+  "open": ["ending", "failed", "mixed"],
+  "ending": ["preparing", "requested", "committed", "failed", "mixed"],
+  "preparing": ["requested", "failed", "mixed"],
+  "requested": ["committed", "failed", "mixed", "unknown"],
+  "committed": ["mixed"],
+  "failed": ["mixed"],
+  "mixed": [],
+  "unknown": ["committed", "failed", "mixed"],
+};
+
+// A statement that starts like this does not enter its database, unless it matches the rule for locking words.
+export const READING_START = new RegExp(
+  "^[\\s(]*((--[^\\n]*\\n|#[^\\n]*\\n|/\\*[^*]*\\*+([^*/][^*]*\\*+)*/)[\\s(]*)*(SELECT|WITH|" +
+  "VALUES|TABLE|SHOW|SET|RESET|USE|SAVEPOINT|RELEASE|ROLLBACK|NOTIFY|LISTEN|DECLARE" +
+  "|FETCH|CLOSE)\\b", "i");
+
+// A statement with a locking clause, a function that is named after a lock, or an inner write enters its database.
+export const LOCKING_WORDS = new RegExp(
+  "\\bFOR\\s+(NO\\s+KEY\\s+|KEY\\s+)?(UPDATE|SHARE)\\b|\\bLOCK\\s+IN\\s+SHARE\\s+MODE\\b|(\\b|_" +
+  ")lock\\w{0,40}\\s*\\(|[();]\\s*(INSERT|REPLACE|UPDATE|DELETE|MERGE|LOCK|CALL|DO)\\s", "i");
+
+// The last group is the name of the savepoint, without its quotes.
+export const SET_SAVEPOINT = new RegExp(
+  "(^|;|\\*/|\\n)[ \\t]*SAVEPOINT\\s+[\\x22\\x60]?([^\\s;\\x22\\x60]+)", "i");
+
+// The last group is the name of the savepoint to which the statement rolls back, without its quotes.
+export const UNDO_SAVEPOINT = new RegExp(
+  "(^|;|\\*/|\\n)[ \\t]*ROLLBACK\\s+((WORK|TRANSACTION)\\s+)?TO\\s+(SAVEPOINT\\s+)?[\\x22\\x" +
+  "60]?([^\\s;\\x22\\x60]+)", "i");
+
 // The gateway gives this suffix to the later attempts of an id, so an application's own id must not have it.
 export const ATTEMPT_SUFFIX = new RegExp(
   "~attempt-[0-9]+$", "i");
@@ -20,11 +52,6 @@ export const CONFLICT_NUMBERS = [1020, 1205, 1213, 1613, 1614, 3572];
 
 // MariaDB or MySQL is shutting down, or has ended the connection.
 export const LOSS_NUMBERS = [1053, 1927, 4031];
-
-// The first value becomes visible only after a commit. The second lasts as long as the transaction.
-export const MARK_TRANSACTION = template(
-  "SET assent.branch = 'committed %s'; SET LOCAL assent.branch = '%s'",
-);
 
 // It returns a row if the process id that a connection has announced is the server's, and not a pooler's.
 export const IS_OWN_PROCESS = template(
@@ -80,6 +107,47 @@ export const WRITING_STATEMENT = new RegExp(
 // The user lock proves that a session is this block's, also after a restart or a failover of the server.
 export const TAKE_MARK = template(
   "DO GET_LOCK('assent-block-%s', 0)",
+);
+
+// A session with a user lock loses deadlocks of metadata locks, so the mark ends with the branch.
+export const RELEASE_MARK = template(
+  "DO RELEASE_LOCK('assent-block-%s')",
+);
+
+// Below SERIALIZABLE, MariaDB frees the locks of such a statement when it prepares the branch.
+export const SHARED_READ = new RegExp(
+  "\\bLOCK\\s+IN\\s+SHARE\\s+MODE\\b", "i");
+
+// At REPEATABLE READ, such a statement also locks gaps unless it names its rows, and MariaDB's prepare frees those.
+export const EXCLUSIVE_READ = new RegExp(
+  "\\bFOR\\s+UPDATE\\b", "i");
+
+// An exclusive read with these words does not rely on its gaps.
+export const SKIPPING_READ = new RegExp(
+  "\\bSKIP\\s+LOCKED\\b", "i");
+
+// An exclusive read with these words locks gaps, as does one that finds no row.
+export const RANGE_READ = new RegExp(
+  "\\b(COUNT|SUM|MIN|MAX|AVG|EXISTS)\\s*\\(|\\b(BETWEEN|LIKE)\\b|\\bWHERE[\\s(]+[\\w.\\x22\\x" +
+  "60]+\\s*[<>]", "i");
+
+// An exclusive read without these words locks gaps if it finds several rows.
+export const LISTING_READ = new RegExp(
+  "\\bIN\\s*\\(|\\bOR\\b", "i");
+
+// Its first column is the session's level in MariaDB. MySQL skips the comment, and keeps its locks at every level.
+export const SESSION_ISOLATION =
+  "SELECT /*M! @@tx_isolation, */ 'SERIALIZABLE'";
+
+// It precedes XA START in an attempt that follows a refusal for a lock that the prepare would free.
+export const KEEP_LOCKS =
+  "SET TRANSACTION ISOLATION LEVEL SERIALIZABLE";
+
+// It is the message of the reason LOCK_NOT_KEPT, and takes the database.
+export const LOCK_ADVICE = template(
+  "%s: MariaDB would free this block's lock on a shared row, a missing row or a range before the " +
+  "commit; use the retry function, which repeats the block at SERIALIZABLE, or lock an existing row by " +
+  "its key with FOR UPDATE",
 );
 
 // It takes QUERY or CONNECTION, and a mark. It fails unless a session of this server holds that mark.

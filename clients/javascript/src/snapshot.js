@@ -7,7 +7,7 @@ import { Refused, invalid, requireKnown } from "./errors.js";
 import { Guard } from "./guard.js";
 import { hookFailed } from "./orm/link.js";
 import { withCls } from "./orm/sequelize.js";
-import { busy } from "./part.js";
+import { tapOf } from "./tap.js";
 import { attempts, withQuery } from "./transport.js";
 
 /** @typedef {import("./drivers.js").Session} Session */
@@ -47,12 +47,11 @@ class Reader {
   /** Without a listener, the event of a lost connection would end the process. */
   #ignoreLoss = () => {};
 
-  /** @param {ReturnType<typeof driversOf>[0]} driver @param {Session} session */
-  constructor(driver, session) {
-    if (busy.has(session.connection)) {
-      throw invalid(`the connection for ${driver.database} is in use by another block; pass a pool instead`);
-    }
-    busy.add(session.connection);
+  /** @param {import("./atomic.js").Source} driver @param {Session} session @param {Guard} guard */
+  constructor(driver, session, guard) {
+    const tap = tapOf(session.connection);
+    if (tap.user) throw invalid(`the connection for ${driver.database} is in use by another block; pass a pool instead`);
+    tap.user = { admit: (sql, method) => driver.orm || guard.admit(session.connection, sql, method) };
     session.connection.on("error", this.#ignoreLoss);
     this.database = driver.database;
     this.dialect = driver.orm ? driver.orm.dialect : driver.dialect;
@@ -96,7 +95,7 @@ class Reader {
   async close() {
     const { session } = this;
     const usable = !this.#open || this.isOrm || (await session.query("ROLLBACK").catch(() => false));
-    busy.delete(session.connection);
+    tapOf(session.connection).user = undefined;
     session.settle?.();
     await (usable ? session.release?.() : session.discard());
     if (usable) session.connection.off("error", this.#ignoreLoss);
@@ -136,22 +135,22 @@ export async function snapshot(client, transport, sources, block, options) {
     throw new TypeError("the second argument of snapshot() must be a function, and not a generator");
   }
   if (currentScope()) throw invalid("snapshot() is not allowed inside a transaction");
-  const outer = currentSnapshots() ?? [];
   /** @type {Reader[]} */ const readers = [];
   /** @type {Record<string, unknown>} */ const connections = {};
   const guard = new Guard();
   /** @type {Map<object, string>} */ const watched = new Map();
+  /** @type {Set<object>} */ const attached = new Set();
   try {
     for (const driver of driversOf(sources)) {
-      const session = await (driver.orm ? ormSession(driver.orm, driver.database) : runIn({}, driver.open));
-      readers.push(new Reader(driver, session));
-      session.watchReads?.();
-      if (driver.orm || session.watchReads) watched.set(driver.identity, driver.database);
+      const session = await runIn(undefined, () => (driver.orm ? ormSession(driver.orm, driver.database) : driver.open()));
+      readers.push(new Reader(driver, session, guard));
+      if (driver.library === "attached") attached.add(driver.identity);
+      else if (driver.orm || driver.library) watched.set(driver.identity, driver.database);
     }
     const { timestamp, databases } = await capture(transport, readers, options.limitMs);
     for (const reader of readers) {
       const { check } = databases[reader.database];
-      connections[reader.database] = (await reader.expose(check, guard, transport.timeoutMs)).handle;
+      connections[reader.database] = (await runIn(undefined, () => reader.expose(check, guard, transport.timeoutMs))).handle;
     }
     /** @type {Snapshot} */
     const point = {
@@ -159,13 +158,13 @@ export async function snapshot(client, transport, sources, block, options) {
       get: (key) => client.get(key, { timestamp }),
       scan: (keys) => client.scan({ ...keys, timestamp }),
     };
-    const snapshots = [...outer, ...(watched.size > 0 ? [{ guard, databases: watched }] : [])];
+    const snapshots = [...currentSnapshots(), { guard, databases: watched, attached }];
     const result = await runIn({ snapshots }, () => withCls(connections, async () => block(connections, point)));
-    guard.open = false;
+    guard.moveTo("ending");
     for (const reader of readers) await reader.verify();
     return result;
   } finally {
-    guard.open = false;
+    if (guard.open) guard.moveTo("failed");
     await Promise.all(readers.map((reader) => reader.close()));
   }
 }

@@ -36,13 +36,23 @@ function elementsOf(tokens, type) {
 }
 
 /**
+ * Replaces a number in JSON that has lost digits with its JSON.rawJSON().
+ * @param {string} _ @param {unknown} value @param {{source: string}} [context]
+ */
+function keepDigits(_, value, context) {
+  if (typeof value !== "number" || !context) return value;
+  const [wanted, kept] = [context.source, `${value}`].map((text) => text.replace(/e.*|\D/gi, "").replace(/^0+|(?<!0)0+$/g, ""));
+  return wanted === kept ? value : /** @type {any} */ (JSON).rawJSON(context.source);
+}
+
+/**
  * Dates and times without a time zone, and UUIDs, stay text, because JavaScript has no type for them.
  * @param {string} text @param {string} type @returns {any}
  */
 export function typedValue(text, type) {
   if (type.endsWith("[]")) return elementsOf(text.slice(text.indexOf("{") + 1).matchAll(ARRAY_TOKEN), type.slice(0, -2));
   if (type === "boolean") return text === "t";
-  if (type === "json") return JSON.parse(text);
+  if (type === "json") return JSON.parse(text, keepDigits);
   if (type === "number") return numberOf(text);
   if (type === "bytes" && text.startsWith("\\x")) return bytesOf(text.slice(2));
   return type === "timestamptz" ? dateOf(text) : text;

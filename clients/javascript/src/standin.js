@@ -1,11 +1,12 @@
 // What a block receives for a pool from which it has no connection yet. The first statement takes one.
+import { sqlOf } from "./control.js";
 
 const LISTENING = ["on", "once", "off", "addListener", "removeListener"];
 const FORMATTING = ["escape", "escapeId", "escapeIdentifier", "escapeLiteral", "format"];
 const PG_REQUESTS = ["query"];
 const MYSQL_REQUESTS = [...PG_REQUESTS, "execute", "prepare", "ping", "beginTransaction", "commit", "rollback", "changeUser", "reset"];
 
-/** @typedef {(work: (connection: any) => unknown) => Promise<any>} Use Runs work as soon as the part has begun. */
+/** @typedef {(work: (connection: any) => unknown, sql?: string) => Promise<any>} Use Runs work when the part has begun. */
 /**
  * @typedef {object} Template
  * @property {object} prototype @property {string[]} requests @property {any} formatter
@@ -62,7 +63,7 @@ function watchClose(cursor) {
 }
 
 /**
- * @param {Template} template @param {() => Promise<{handle: any}>} enter Begins the part, once.
+ * @param {Template} template @param {(sql?: string) => Promise<{handle: any}>} enter Begins the part, once.
  * @param {import("./guard.js").Guard} guard @returns {any}
  */
 export function standIn(template, enter, guard) {
@@ -71,9 +72,9 @@ export function standIn(template, enter, guard) {
   let waiting = 0;
   /** @type {[string, unknown[]][]} */ const listeners = [];
   /** @type {Use} */
-  function use(work) {
+  function use(work, sql) {
     if (!guard.open) return Promise.reject(guard.forbidLate());
-    entered ??= enter();
+    entered ??= enter(sql);
     waiting++;
     const sent = entered.then(({ handle }) => {
       for (const [name, args] of listeners.splice(0)) handle[name](...args);
@@ -88,7 +89,7 @@ export function standIn(template, enter, guard) {
     if (connection) return connection[name](...args);
     const [submittable, callback] = [args[0]?.submit ? args[0] : undefined, args.at(-1)];
     const [kept, isClosed] = [template.copies ? args.map(copyOf) : args, watchClose(submittable)];
-    const result = use((real) => isClosed() || real[name](...kept));
+    const result = use((real) => isClosed() || real[name](...kept), sqlOf(args[0]));
     if (!submittable && typeof callback !== "function") return result;
     result.catch(typeof callback === "function" ? callback : (error) => submittable.handleError(error));
     return submittable;

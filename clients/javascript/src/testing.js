@@ -1,5 +1,7 @@
 // A temporary cluster, and a transaction that rolls back, for an application's tests.
 import { builtin, currentScope, runIn } from "./context.js";
+import { openTests } from "./outside.js";
+import { Savepoints } from "./savepoints.js";
 import { newId } from "./transaction.js";
 import { alreadyCommitted } from "./unit.js";
 
@@ -75,12 +77,13 @@ function rehearser(unit) {
   /** @type {Promise<unknown>} */ let last = Promise.resolve();
   return async ({ id, signal }, join) => {
     const run = async () => {
-      [txn.id, guard.violation, unit.hooks] = [id ?? newId(), undefined, []];
+      [txn.id, guard.violation, unit.hooks, unit.savepoints] = [id ?? newId(), undefined, [], new Savepoints(guard, () => {})];
       refuseReuse();
       const result = await inSavepoints(unit, async () => {
         // The block may set its id, and then fail because it sees the earlier one's rows.
-        const joined = await Promise.resolve(runIn({ scope: { unit, inside: [] } }, () => join({ signal }))).finally(refuseReuse);
+        const joined = await runIn({ scope: { unit, inside: [] } }, async () => join({ signal })).finally(refuseReuse);
         if (guard.violation) throw guard.violation;
+        unit.savepoints.requireWhole();
         return joined;
       });
       usedIds.add(txn.id);
@@ -97,9 +100,10 @@ function rehearser(unit) {
 /**
  * Runs a test in a block that always rolls back. Each block that the test calls joins it as a savepoint, runs its
  * hooks, and has its id counted as used until the test ends. Keys, events and other operations are not sent.
+ * Meanwhile, every block of the process that would really commit is refused.
  * @template {Record<string, object>} S
  * @template T
- * @param {import("./client.js").Client} client It must not be strict.
+ * @param {import("./client.js").Client} client
  * @param {S} databases As for atomic().
  * @param {(connections: {[N in keyof S]: import("./atomic.js").Connection<S[N]>}) => T | Promise<T>} test
  * @returns {Promise<T>} The test's result.
@@ -107,16 +111,16 @@ function rehearser(unit) {
 export function rolledBack(client, databases, test) {
   const end = new Error("the test has ended");
   /** @type {T} */ let result;
-  const block = async (/** @type {any} */ connections) => {
-    const scope = currentScope();
-    if (!scope) throw new TypeError("the blocks of a strict client cannot join a test; let the test commit instead");
+  const block = async (/** @type {any} */ connections, /** @type {import("./unit.js").BlockTransaction} */ join) => {
+    const scope = /** @type {import("./context.js").Scope} */ (currentScope());
     // A block's only database begins at once.
-    for (const [name, source] of Object.entries(databases)) await client.atomic({ [name]: source }, () => {});
+    for (const [name, source] of Object.entries(databases)) await client.atomic({ [name]: source }, () => {}, { join });
     scope.rehearse = rehearser(scope.unit);
     result = await test(connections);
     throw end;
   };
-  return client
-    .atomic(databases, block, { join: false, timeLimitMs: Infinity })
-    .catch((error) => (error === end ? result : Promise.reject(error)));
+  openTests.add(end);
+  return runIn({ beginsTest: true }, () => client.atomic(databases, block, { timeLimitMs: Infinity }))
+    .catch((error) => (error === end ? result : Promise.reject(error)))
+    .finally(() => openTests.delete(end));
 }

@@ -1,8 +1,12 @@
+import { requireOutside } from "./outside.js";
 import { labelPreference } from "./tracing.js";
 import { commitOf, encode, entryOf, hex, sqlParameter, strictJson } from "./values.js";
 
 /** @typedef {import("./values.js").Data} Data */
 /** @typedef {import("./values.js").Keys} Keys */
+/** @typedef {{op: any, key?: string, typed?: boolean, step?: any}} Listed A call is kept as JSON text. */
+
+const READS = ["get", "scan", "check"];
 
 /** The time comes first so that receipts are stored side by side. */
 export function newId() {
@@ -18,6 +22,10 @@ function operation(op, members) {
 export let contentOf;
 /** @type {(txn: Transaction) => string | undefined} */
 export let labelOf;
+/** @type {(txn: Transaction, isUndone: (step: any) => boolean) => void} Removes operations of a block. */
+export let discard;
+/** @type {(txn: Transaction, id: string, branches?: string[]) => Promise<import("./values.js").Commit>} */
+export let send;
 
 /** Operations that happen as a whole or not at all. From Client.txn(). */
 export class Transaction {
@@ -25,26 +33,33 @@ export class Transaction {
   #unsentId;
   #preference = "";
   /** @type {string | undefined} */ #label;
-  /** @type {(object | string)[]} A call is kept as JSON text. */ #ops = [];
+  #accept;
+  /** @type {Listed[]} */ #ops = [];
   /** @type {object[]} */ #seen = [];
   /** @type {Set<string>} in hex, which sorts as keys do */ #written = new Set();
-  /** @type {Set<number>} */ #typed = new Set();
   /** @type {Promise<unknown>} reads go one after another, as the first fixes the snapshot */
   #reading = Promise.resolve();
 
   static {
     labelOf = (txn) => txn.#label;
     contentOf = (txn) => [
-      [...txn.#ops, ...txn.#seen].map((op) => (typeof op === "string" ? op : JSON.stringify(op))),
+      [...txn.#ops.map(({ op }) => op), ...txn.#seen].map((op) => (typeof op === "string" ? op : JSON.stringify(op))),
       txn.#preference,
     ];
+    discard = (txn, isUndone) => {
+      txn.#ops = txn.#ops.filter(({ step }) => !isUndone(step));
+      txn.#written = new Set(txn.#ops.flatMap(({ key }) => key ?? []));
+    };
+    send = (txn, id, branches) => txn.#send(id, branches);
   }
 
   /**
    * @param {Pick<import("./transport.js").Transport, "pages" | "callId"> &
    *   Partial<Pick<import("./transport.js").Transport, "commitNew">>} transport @param {string} idPrefix
+   * @param {(isOperation: boolean) => unknown} [accept] A block throws if it has ended, or returns the operation's step.
    */
-  constructor(transport, idPrefix) {
+  constructor(transport, idPrefix, accept) {
+    this.#accept = accept;
     this.#transport = transport;
     this.id = this.#unsentId = idPrefix + newId();
     /** @type {string | undefined} the timestamp at which get() and scan() read */
@@ -53,16 +68,21 @@ export class Transaction {
     this.committed = undefined;
   }
 
+  /** @param {Listed} listed */
+  #add(listed) {
+    this.#ops.push({ ...listed, step: this.#accept?.(true) });
+    if (listed.key !== undefined) this.#written.add(listed.key);
+    return this;
+  }
+
   /** @param {string} op @param {object} members */
   #op(op, members) {
-    this.#ops.push(operation(op, members));
-    return this;
+    return this.#add({ op: operation(op, members) });
   }
 
   /** @param {string} op @param {Data} key @param {object} members */
   #write(op, key, members) {
-    this.#written.add(hex(key));
-    return this.#op(op, { key, ...members });
+    return this.#add({ op: operation(op, { key, ...members }), key: hex(key) });
   }
 
   /** @param {Data} key @param {Data} value */
@@ -126,9 +146,8 @@ export class Transaction {
    */
   sql(database, statement, values = [], options = {}) {
     const { expectRows, typed, ...others } = options;
-    if (typed) this.#typed.add(this.#ops.length);
     const parameters = values.map(sqlParameter);
-    return this.#op("sql", { database, statement, parameters, expect_rows: expectRows, ...others });
+    return this.#add({ op: operation("sql", { database, statement, parameters, expect_rows: expectRows, ...others }), typed });
   }
 
   /**
@@ -138,8 +157,7 @@ export class Transaction {
    * @param {string} service @param {unknown} payload
    */
   call(service, payload) {
-    this.#ops.push(`{"op":"call","service":${strictJson(service)},"payload":${strictJson(payload)}}`);
-    return this;
+    return this.#add({ op: `{"op":"call","service":${strictJson(service)},"payload":${strictJson(payload)}}` });
   }
 
   /**
@@ -160,6 +178,7 @@ export class Transaction {
 
   /** @param {boolean} written @param {object} keys */
   #look(written, keys) {
+    this.#accept?.(false);
     if (written) throw new Error("cannot read a key that this transaction has written; read before writing");
     const read = this.#reading.then(async () => {
       const pages = [];
@@ -210,19 +229,26 @@ export class Transaction {
 
   /**
    * Commits at most once for the id. Rejects with Aborted, Refused, Unknown or Mixed.
+   * Inside a block, a transaction that writes is refused unless you commit it in outside().
    * @param {string} [id]
    */
   async commit(id = this.id) {
     if (typeof id !== "string") throw new TypeError("the id must be a string");
-    this.id = id;
-    const [ops] = contentOf(this);
+    if (this.#ops.some(({ op }) => !READS.includes(op.op)))
+      requireOutside("this transaction of the client", "add its operations to the block's txn");
+    return this.#send((this.id = id));
+  }
+
+  /** @param {string} id @param {string[]} branches */
+  async #send(id, branches = []) {
+    const ops = [...contentOf(this)[0], ...branches.map((name) => JSON.stringify({ op: "branch", name }))];
     const body = `{"ops":[${ops.join()}]}`;
     const isNew = id === this.#unsentId;
     this.#unsentId = "";
     const answer =
       (isNew && this.#transport.commitNew?.(id, ops, body, this.#preference)) ||
       this.#transport.callId("PUT", id, body, undefined, this.#preference);
-    const commit = commitOf(await answer, this.#typed);
+    const commit = commitOf(await answer, new Set(this.#ops.flatMap(({ typed }, index) => (typed ? index : []))));
     commit.results.splice(this.#ops.length);
     this.committed = commit;
     return commit;

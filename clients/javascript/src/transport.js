@@ -277,7 +277,7 @@ export class Transport {
    * @param {string} method @param {string} path @param {number} withinMs
    */
   callOnce(method, path, withinMs) {
-    const ms = Math.min(this.timeoutMs, 1000);
+    const ms = Math.min(this.timeoutMs, OUTAGE_MS);
     const urls = this.gateways.choose(new Holds());
     const answers = urls.map((url) => this.#exchange(url, path, { method }, ms, patienceFor(withinMs)));
     return Promise.any(answers.map((answer) => answer.then(({ json }) => (json.reason ? Promise.reject(json) : json))));

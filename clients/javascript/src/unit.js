@@ -1,16 +1,16 @@
 // A unit of work: the parts, keys and events that commit together, in one phase or in two.
-import { unlessAborted } from "./cancel.js";
+import { interrupt, unlessAborted } from "./cancel.js";
 import { monotonicMs } from "./clock.js";
-import { currentInner } from "./context.js";
+import { runIn } from "./context.js";
 import { Database } from "./databases.js";
 import { mysql } from "./dialects.js";
-import { Aborted, Mixed, Refused, Unknown, invalid, warn, withoutEffect } from "./errors.js";
+import { Aborted, Mixed, Refused, Unknown, failures, invalid, warn, withoutEffect } from "./errors.js";
 import { Guard } from "./guard.js";
-import { isUndone } from "./inner.js";
 import { Overlap } from "./overlap.js";
 import { Part } from "./part.js";
 import * as rules from "./rules.js";
-import { Transaction, contentOf, labelOf, newId } from "./transaction.js";
+import { Savepoints } from "./savepoints.js";
+import { Transaction, contentOf, discard, labelOf, newId, send } from "./transaction.js";
 import { Watchdog } from "./watchdog.js";
 
 /**
@@ -18,17 +18,23 @@ import { Watchdog } from "./watchdog.js";
  * @property {import("./transport.js").Transport} transport
  * @property {string} idPrefix
  * @property {boolean} onePhase
- * @property {boolean} strict Whether transactions join only through Client.join().
+ * @property {Set<string>} adopted The databases of the adopted ORMs.
  * @property {Map<string, Database>} databases
  * @property {number} [timeLimitMs]
  * @property {import("./retry.js").RetryBudget} budget
+ */
+/**
+ * @typedef {object} Lessons What an attempt of retry() leaves to the later ones.
+ * @property {boolean} [keepsLocks] Branches in MariaDB and MySQL begin at the level that keeps their locks.
+ * @property {boolean} [awaitsPrepares] The commit request does not overlap the prepares.
+ * @property {import("./atomic.js").Source[]} [early] These databases begin before the block runs.
  */
 
 /**
  * @typedef {object} CommitHooks
  * @property {(hook: () => unknown) => void} afterCommit Runs the hook outside the block, once the commit is known.
  *   Hooks run in the order of their registration. An error of a hook becomes a process warning, and the rest still run.
- *   A hook is dropped if the callback of an inner transaction has registered it, and that transaction fails.
+ *   A hook is dropped if it was registered in an inner transaction or a savepoint that is rolled back.
  */
 /** @typedef {Transaction & CommitHooks} BlockTransaction */
 
@@ -47,26 +53,24 @@ export async function completeAll(steps) {
 
 /** @param {string} id @param {string} [txid] */
 export function alreadyCommitted(id, txid) {
-  return new Refused({ reason: "ID_REUSED", message: "another transaction has already committed under this id", id, txid });
+  return new Refused({ reason: "ID_REUSED", message: `another transaction has already committed under the id ${id}`, id, txid });
 }
 
 export class Unit {
   guard = new Guard();
   /** @type {Part[]} */ parts = [];
-  /** @type {Map<string, import("./values.js").Branch>} Without onePhase, these come first. */ branches = new Map();
+  savepoints = new Savepoints(this.guard, () => this.#discardUndone());
+  /** @type {Set<Part>} In the order of their first statements. */ used = new Set();
+  /** @type {Set<Part>} In the order of their first statements that lock or write. */ entered = new Set();
+  /** @type {Map<object, string>} The database of each pool, connection or ORM that the block has. */ names = new Map();
+  /** @type {Lessons} */ lessons = {};
   /** @type {Map<object, import("./orm/member.js").Member>} The joined transaction of each ORM. */ members = new Map();
   /** @type {{source: object, handle: unknown} | undefined} The adopted transaction that began it. */ owner;
   /** @type {{error: unknown} | undefined} */ failure;
   /** @type {(() => void)[]} These are called when the outcome is known. */ atClose = [];
-  /** Whether the parts are being committed or rolled back, or have been. */
-  ending = false;
-  /** Whether it has failed, or has ended before its callback. The rest of the callback must not commit on its own. */
-  interrupted = false;
-  /** Whether the commit request or the one-phase commit may have left. */
-  hasRequestedCommit = false;
-  /** Whether it is an attempt of retry(), which follows the sequence of its id and settles an unknown outcome. */
+  /** Whether it is an attempt of retry(), which settles an unknown outcome. */
   isRetried = false;
-  /** @type {Map<string, {identity: object, begun: Promise<{handle: unknown}>}>} Those that atomic() has begun. */
+  /** @type {Map<string, {driver: import("./atomic.js").Source, begun: Promise<{handle: unknown}>}>} Begun by atomic(). */
   sources = new Map();
   /** @type {Map<string, {identity: object, size: number, handle: unknown}>} The pools that join at their first statement. */
   standIns = new Map();
@@ -75,22 +79,21 @@ export class Unit {
   /** Whether a pool that is open has failed to give it a connection. */
   hasMissedConnection = false;
   /** @type {import("./atomic.js").AtomicOptions["isolationLevel"]} */ isolationLevel;
-  /** @type {string | undefined} This id is known to have had no outcome. */ #checkedId;
+  /** @type {{id: string, attempt: string} | undefined} The chosen id, and its first attempt without an outcome. */ #checked;
   /** @type {Promise<unknown> | undefined} It resolves when no cancellation can hit a statement any more. */ #stopped;
   /** @type {Part[]} */ #readers = [];
-  /** @type {Part[]} The writers as the commit request lists them. They commit in the reverse order. */ #listed = [];
+  /** @type {Part[]} The prepared parts as the commit request lists them. They commit in the reverse order. */ #listed = [];
   /** @type {import("./transport.js").Delivery} */ #delivery;
   /** @type {BlockTransaction | undefined} */ #txn;
   /** @type {(() => unknown)[]} */ hooks = [];
-  #hasCommitted = false;
   /** @type {string | undefined} */ #id;
   /** Whether the application has seen or chosen the id, and so may look up the outcome. */
   #idKnown = false;
   /** @type {string | undefined} */ #generatedId;
   /** @type {Overlap | undefined} */ #overlap;
   /** @type {unknown} The error of the commit request. The block may report that of a prepare instead. */ #requestError;
-  #hasOperations = false;
-  #innerRunning = 0;
+  /** The number of its functions that have not returned, and one more until close(). */
+  #running = 1;
 
   /** @param {Shared} shared */
   constructor(shared, withinMs = WITHIN_MS, timeLimitMs = shared.timeLimitMs) {
@@ -98,6 +101,31 @@ export class Unit {
     this.withinMs = withinMs;
     this.#delivery = { possible: false, withinMs };
     this.watchdog = new Watchdog(this, timeLimitMs);
+  }
+
+  /** Whether the parts are being committed or rolled back, or have been. */
+  get ending() {
+    return this.guard.state !== "open";
+  }
+
+  /** Whether the commit request or the one-phase commit may have left. */
+  get hasRequestedCommit() {
+    return this.guard.hasReached("requested");
+  }
+
+  /** A function that outlasts its time limit is still inside the block. */
+  get isRunning() {
+    return this.#running > 0;
+  }
+
+  /** @template T @param {() => T | Promise<T>} work The block's function. @returns {Promise<T>} */
+  async run(work) {
+    this.#running++;
+    try {
+      return await work();
+    } finally {
+      this.#running--;
+    }
   }
 
   get txn() {
@@ -124,10 +152,14 @@ export class Unit {
     const afterCommit = (/** @type {() => unknown} */ hook) => {
       if (typeof hook !== "function") throw new TypeError("afterCommit() needs a function");
       if (this.ending) throw invalid("the block has ended; call afterCommit() before it returns");
-      const inner = currentInner();
-      this.hooks.push(() => isUndone(inner, this.guard) || hook());
+      const step = this.savepoints.note("hook");
+      this.hooks.push(() => this.savepoints.isUndone(step) || hook());
     };
-    const txn = (this.#txn = Object.assign(new Transaction(requests, idPrefix), { afterCommit }));
+    const accept = (isOperation = false) => {
+      if (!this.guard.open) throw this.guard.forbidLate();
+      return isOperation && this.savepoints.note("operation");
+    };
+    const txn = (this.#txn = Object.assign(new Transaction(requests, idPrefix, accept), { afterCommit }));
     units.set(txn, this);
     txn.commit = () => Promise.reject(this.guard.forbid("commit()"));
     this.#id = this.#generatedId = txn.id;
@@ -135,7 +167,7 @@ export class Unit {
       this.#idKnown = true;
       return (this.#id = id);
     };
-    return Object.defineProperty(txn, "id", { get: () => reveal(this.#id), set: reveal });
+    return Object.defineProperty(txn, "id", { get: () => reveal(this.#id), set: (id) => (accept(), reveal(id)) });
   }
 
   /**
@@ -154,24 +186,51 @@ export class Unit {
     return this.#id === this.#generatedId ? undefined : this.#id;
   }
 
-  /**
-   * Refuses an id that has an outcome. In retry(), it resolves to the first id of the sequence that has none.
-   * @param {string} id @returns {Promise<string>}
-   */
-  async lookUp(id) {
-    if (typeof id !== "string") throw new TypeError("the id must be a string");
-    const path = `/v1/txn/${encodeURIComponent(id)}${this.isRetried ? "?attempts=true" : ""}`;
-    const delivery = { possible: false, withinMs: this.withinMs };
-    const answer = await this.shared.transport.call("GET", path, undefined, id, delivery);
-    if (answer.status !== "committed") return answer.id;
-    throw alreadyCommitted(answer.id, answer.txid);
+  get hasUncheckedId() {
+    return this.chosenId !== undefined && this.chosenId !== this.#checked?.id;
   }
 
-  /** @param {string} id */
-  async takeId(id) {
-    if (this.isRetried && rules.ATTEMPT_SUFFIX.test(id))
+  /**
+   * Returns ID_TAKEN in place of the error if the id has committed only where this unit cannot write.
+   * @param {Error} error @param {{id?: string, txid?: string, committed_in?: string[]}} commit
+   */
+  #explainCommit(error, { id, txid, committed_in: places = [] }) {
+    const named = contentOf(this.txn)[0].map((text) => JSON.parse(text)).map((op) => op.database ?? op.service);
+    const own = [...this.names.values(), ...named, ...(this.owner ? this.shared.adopted : [])];
+    if (places.length === 0 || places.some((name) => own.includes(name))) return error;
+    const message = `another application uses this id, and has committed it in ${places.join(", ")}; give each application its own prefix of ids`;
+    return new Refused({ reason: "ID_TAKEN", message, id, txid });
+  }
+
+  /**
+   * ID_REUSED from a block always means that the id has committed, so this takes the place of another outcome.
+   * @param {any} error That of the commit request.
+   */
+  #explainReuse(error) {
+    const failure = failures.get(error);
+    if (failure?.reason !== "ID_REUSED") return error;
+    if (failure.outcome === "committed") return this.#explainCommit(error, failure);
+    if (failure.outcome === "aborted") return new Aborted({ ...failure, reason: "CONFLICT" }, { cause: error });
+    if (failure.outcome === "mixed") return new Mixed({ ...failure, reason: "MIXED" }, { cause: error });
+    return new Unknown({ ...failure, reason: "FORGOTTEN" }, { cause: error });
+  }
+
+  /** Finds the first attempt of the chosen id that has no outcome. It refuses an id that is committed or cancelled. */
+  async lookUp() {
+    const id = this.chosenId;
+    if (typeof id !== "string") throw new TypeError("the id must be a string");
+    if (rules.ATTEMPT_SUFFIX.test(id))
       throw invalid(`the suffix of the id "${id}" is reserved for later attempts; pass the id without it`);
-    this.txn.id = this.#checkedId = await this.lookUp(id);
+    const [path, delivery] = [`/v1/txn/${encodeURIComponent(id)}?attempts=true`, { possible: false, withinMs: this.withinMs }];
+    const answer = await this.shared.transport.call("GET", path, undefined, id, delivery);
+    if (answer.status === "committed") throw this.#explainCommit(alreadyCommitted(answer.id, answer.txid), answer);
+    this.#checked = { id, attempt: answer.id };
+  }
+
+  /** @template {{id?: string} | undefined} T @param {T} result An error or a commit, which gets the chosen id. */
+  withOwnId(result) {
+    if (this.chosenId && result?.id?.replace?.(rules.ATTEMPT_SUFFIX, "") === this.chosenId) result.id = this.chosenId;
+    return result;
   }
 
   get label() {
@@ -190,10 +249,8 @@ export class Unit {
    */
   doom(error, deadlock) {
     if (this.#stopped) return;
-    const isAtWork = !this.ending && !this.interrupted;
-    if (!this.interrupted) this.guard.doom = this.guard.violation = error;
-    this.guard.open = false;
-    this.interrupted ||= isAtWork;
+    const isAtWork = this.guard.open;
+    if (!this.failure) this.guard.doom = this.guard.violation = error;
     const propertiesIn = (/** @type {Part} */ { dialect }) => ({
       message: error.message,
       ...(deadlock && dialect.deadlock(deadlock)),
@@ -207,7 +264,7 @@ export class Unit {
   }
 
   get needsAssent() {
-    return !this.shared.onePhase || this.#idKnown || this.#txn?.empty === false;
+    return this.#idKnown || this.#txn?.empty === false;
   }
 
   get #writers() {
@@ -222,13 +279,12 @@ export class Unit {
   }
 
   /**
-   * @param {string} name @param {import("./dialects.js").Dialect} dialect
-   * @param {import("./drivers.js").Session} session
+   * @param {string} name @param {import("./dialects.js").Dialect} dialect @param {import("./drivers.js").Session} session
+   * @param {boolean} hasCompany @param {import("./tap.js").User} [link]
    */
-  add(name, dialect, session) {
-    if (this.ending || this.guard.doom) throw this.guard.forbidLate();
-    const part = new Part(this.database(name), dialect, session, this.withinMs);
-    if (this.parts.length === 1) this.parts[0].noteCompany();
+  add(name, dialect, session, hasCompany, link) {
+    if (!this.guard.open) throw this.guard.forbidLate();
+    const part = new Part(this, name, dialect, session, hasCompany, link);
     this.parts.push(part);
     return part;
   }
@@ -238,8 +294,8 @@ export class Unit {
    * @template T @param {string} database @param {() => T | Promise<T>} work @returns {Promise<T>}
    */
   async runInner(database, work) {
-    this.#innerRunning++;
-    this.guard.joins.push(database);
+    this.guard.unfinished++;
+    this.savepoints.note("join", database);
     try {
       const result = await work();
       if (!this.guard.open) throw this.guard.forbidLate();
@@ -249,74 +305,82 @@ export class Unit {
       this.guard.violation ??= new Aborted({ reason: "ROLLED_BACK", message }, { cause });
       throw cause;
     } finally {
-      this.#innerRunning--;
+      this.guard.unfinished--;
     }
   }
 
-  /** The last part is not asked if it is the only thing to commit. Asking costs more in MariaDB and MySQL. */
+  #discardUndone() {
+    if (this.#txn) discard(this.#txn, (step) => this.savepoints.isUndone(step));
+  }
+
+  /**
+   * Finds the parts that need no prepare, and returns whether the unit can commit directly. The last part is not asked
+   * if it is the only thing to commit. Asking costs more in MariaDB and MySQL.
+   */
   async #findReaders() {
+    const mayBeDirect = this.shared.onePhase && !this.needsAssent;
     for (const part of this.#writers.sort((a, b) => Number(a.dialect === mysql) - Number(b.dialect === mysql))) {
       const isAlone = this.#writers.length === 1 && this.#txn?.empty !== false;
-      if (isAlone || (await part.hasWritten())) continue;
-      await part.end();
-      this.#readers.push(part);
+      if (!isAlone && (mayBeDirect || !this.entered.has(part)) && !(await part.hasWritten())) this.#readers.push(part);
     }
+    const isDirect = mayBeDirect && this.#writers.length <= 1;
+    // A lock that is not prepared would end with this process.
+    if (!isDirect) this.#readers = this.#readers.filter((part) => !this.entered.has(part));
+    for (const part of isDirect ? this.parts : this.#readers) await part.end();
+    return isDirect;
   }
 
   /**
    * If this fails, call fail(). In any case, call close() afterwards.
-   * @param {AbortSignal} [signal] @param {string[]} [given] The order of the databases that have shown no statement.
+   * @param {AbortSignal} [signal]
    */
-  async commit(signal, given = []) {
+  async commit(signal) {
     try {
-      await this.#commit(signal, given);
+      await this.#commit(signal);
     } catch (error) {
       throw error instanceof Unknown || error instanceof Mixed ? error : (this.guard.doom ?? error);
     }
   }
 
-  /** @param {AbortSignal | undefined} signal @param {string[]} given */
-  async #commit(signal, given) {
+  /** @param {AbortSignal | undefined} signal */
+  async #commit(signal) {
+    const { guard } = this;
     // A statement that the block did not await can be refused at any time.
     const check = () => {
-      if (this.guard.violation) throw this.guard.violation;
+      if (guard.violation) throw guard.violation;
       signal?.throwIfAborted();
+      if (guard.unfinished > 0) throw guard.forbidLate();
     };
-    this.guard.open = false;
+    guard.hasReturned = true;
     check();
-    if (this.#innerRunning + this.guard.unfinished > 0) throw this.guard.forbidLate();
-    for (const member of this.members.values()) await member.reachCommit();
+    for (const member of this.members.values()) await runIn({ scope: { unit: this, inside: [] } }, () => member.reachCommit());
     check();
-    this.ending = true;
-    for (const name of [...given, ...this.sources.keys()]) this.guard.enter(name);
-    const { chosenId } = this;
-    if (this.isRetried && chosenId !== undefined && chosenId !== this.#checkedId)
-      await unlessAborted(this.watchdog.expiry, () => this.takeId(chosenId)).catch(withoutEffect);
-    if (this.shared.onePhase && (this.parts.length > 1 || this.needsAssent)) await this.#findReaders();
-    const writers = this.#writers;
-    if (this.parts.length === 0 && this.#txn?.empty !== false) this.#id = undefined;
-    else if (this.needsAssent || writers.length > 1) {
-      const { entrance } = this.shared.transport;
+    guard.moveTo("ending");
+    this.savepoints.requireWhole();
+    this.#discardUndone();
+    if (this.hasUncheckedId) await unlessAborted(this.watchdog.expiry, () => this.lookUp()).catch(withoutEffect);
+    if ((await this.#findReaders()) || (this.parts.length === 0 && this.#txn?.empty !== false)) {
+      this.#id = this.#generatedId = undefined;
+      check();
+      guard.moveTo("requested");
+      await this.#writers[0]?.commit();
+      if (this.#txn) this.#txn.committed = /** @type {any} */ ({ results: [], databases: "committed" });
+    } else {
+      const { txn } = this;
       // For an old id, the gateway would first ask the coordinators about lost receipts.
       if (!this.#idKnown) this.#id = this.#generatedId = this.shared.idPrefix + newId();
-      await entrance.pass(this.txn.id, ...contentOf(this.txn), () => this.#commitInTwoPhases(writers, check));
-    } else {
-      this.#id = undefined;
-      if (writers[0].dialect.end) await writers[0].end();
-      check();
-      this.hasRequestedCommit = true;
-      await writers[0].commit();
+      const id = this.chosenId === undefined ? this.#id : this.#checked?.attempt;
+      if (typeof id !== "string") throw new TypeError("the id must be a string");
+      await this.shared.transport.entrance.pass(id, ...contentOf(txn), () => this.#commitInTwoPhases(id, this.#writers, check));
     }
     if (this.#stopped) await this.#stopped; // An overlapped prepare has succeeded in spite of its cancellation.
-    this.#hasCommitted = true;
+    guard.moveTo("committed");
     // Readers end last, so that they keep their locks, and send their notifications only after a commit.
     for (const part of this.#readers) await part.commit().catch(() => part.rollBack());
   }
 
-  /** @param {Part[]} writers @param {() => void} check */
-  async #commitInTwoPhases(writers, check) {
-    const { id } = this.txn;
-    if (typeof id !== "string") throw new TypeError("the id must be a string");
+  /** @param {string} id @param {Part[]} writers @param {() => void} check */
+  async #commitInTwoPhases(id, writers, check) {
     const { expiry } = this.watchdog;
     await completeAll(writers.map((part) => part.plan(expiry))).catch(withoutEffect);
     if (!this.txn.empty && this.parts.some((part) => part.branch.impaired)) {
@@ -324,8 +388,9 @@ export class Unit {
       await unlessAborted(expiry, preflight).catch(withoutEffect);
     }
     if (this.guard.doom) throw this.guard.doom;
+    this.guard.moveTo("preparing");
     // A failed prepare must leave the application's own id unused.
-    if (id === this.#generatedId && writers.some((part) => part.canOverlap)) {
+    if (id === this.#generatedId && !this.lessons.awaitsPrepares && writers.some((part) => part.canOverlap)) {
       this.#overlap = new Overlap(writers);
       await this.#overlap.commit(id, () => this.#request(id, writers, check));
     } else {
@@ -336,31 +401,30 @@ export class Unit {
 
   /** @param {string} id @param {Part[]} writers @param {() => void} check */
   async #request(id, writers, check) {
-    const { txn } = this;
     check();
-    this.hasRequestedCommit = true;
+    this.guard.moveTo("requested");
     if (writers.length === 0) this.watchdog.stop();
-    this.#hasOperations = !txn.empty;
-    const placeOf = (/** @type {Part} */ part) => this.guard.entered.indexOf(part.database.name);
-    this.#listed = [...writers].sort((a, b) => placeOf(a) - placeOf(b));
-    for (const { branch } of this.#listed) txn.branch(branch.branch);
-    const { results } = await Transaction.prototype.commit.call(txn, id).catch((error) => {
+    this.#listed = [...new Set([...this.entered, ...this.used, ...writers])].filter((part) => writers.includes(part));
+    const commit = await send(this.txn, id, this.#listed.map(({ branch }) => branch.branch)).catch((error) => {
       this.#requestError = error;
-      return this.#delivery.possible ? Promise.reject(error) : withoutEffect(error);
+      // These are the reasons for a prepare that was late.
+      if (this.#overlap && ["SQL_FAILED", "TIMED_OUT"].includes(error.reason)) this.lessons.awaitsPrepares = true;
+      if (!this.#delivery.possible && error instanceof Unknown) withoutEffect(error);
+      throw this.#explainReuse(error);
     });
-    results.splice(results.length - writers.length); // Only the block's own operations have results in txn.committed.
+    this.withOwnId(commit);
   }
 
   /**
    * Rolls back, and sets `failure`.
-   * @param {unknown} error
+   * @param {any} error @param {boolean} [interrupts] Whether to cancel the running statements first.
    */
-  async fail(error) {
-    this.guard.open = false;
-    this.ending = true;
-    this.interrupted = true;
-    this.failure = { error };
+  async fail(error, interrupts = false) {
+    const isUnknown = error instanceof Unknown && this.hasRequestedCommit;
+    this.guard.moveTo(error instanceof Mixed ? "mixed" : isUnknown ? "unknown" : "failed");
+    this.failure = { error: failures.has(error) ? this.withOwnId(error) : error };
     for (const wait of this.joining.values()) wait.abort(this.guard.forbidLate());
+    if (interrupts) await Promise.all(this.parts.map(({ session }) => interrupt(session)));
     await this.#stopped;
     const possible = this.#delivery.possible && !this.#overlap?.isRejected;
     const answer = this.#requestError;
@@ -373,28 +437,27 @@ export class Unit {
     if (possible && (answer instanceof Aborted || (answer instanceof Refused && !this.#delivery.repeated)))
       await Promise.all(this.#writers.map((part) => part.withdraw()));
     // A retry would meet the locks of the keys.
-    if (this.#hasOperations) await this.#overlap?.answered;
+    if (this.#txn?.empty === false) await this.#overlap?.answered;
     if (answer instanceof Aborted && answer.reason === "MAP_CHANGED")
       for (const { database } of this.parts) database.spares = [];
     this.watchdog.stop();
     await this.#stopped; // The time limit also ends a rollback that waits.
     const mixed = this.parts.find((part) => part.mixed)?.mixed;
-    const isMixed = mixed && !(error instanceof Mixed) && !(possible && error instanceof Unknown);
-    if (isMixed) this.failure.error = Object.assign(mixed, { cause: error, id: this.#id });
+    if (!mixed || error instanceof Mixed || (possible && error instanceof Unknown)) return;
+    this.guard.moveTo("mixed");
+    this.failure.error = Object.assign(mixed, { cause: error, id: this.#id });
   }
 
   close() {
-    this.guard.open = false;
-    this.ending = true;
+    this.#running--;
     this.watchdog.stop();
-    this.guard.unwatch();
     for (const part of this.parts) part.close(this.failure);
     for (const member of this.members.values()) member.close();
     for (const call of this.atClose.splice(0)) call();
   }
 
   /** Call this after the connections have been released, because a hook may need one. It never rejects. */
-  async runHooks(hooks = this.#hasCommitted ? this.hooks.splice(0) : []) {
+  async runHooks(hooks = this.guard.state === "committed" ? this.hooks.splice(0) : []) {
     for (const hook of hooks) {
       try {
         await hook();

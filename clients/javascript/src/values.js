@@ -11,7 +11,7 @@ import { bytesOf, numberOf, typedValue } from "./sql.js";
 /** @typedef {{count: number, columns: string[], types?: (string | null)[], rows: SqlValue[][]}} Rows */
 /**
  * @typedef {{name: string, prefix: string, time_ms: number, earliest_ms: number, latest_ms: number, prepare: string[],
- *   overlapped?: string[], compound?: boolean, rest_ms?: number}} Template
+ *   overlapped?: string[], compound?: boolean, rest_ms?: number, distant?: boolean, keeps_locks?: boolean}} Template
  */
 /**
  * @typedef {{branch: string, begin: string[], prepare: string[], prepare_with_id?: string[], impaired?: boolean,
@@ -97,14 +97,13 @@ export class Reply {
  * @param {unknown} value
  */
 export function strictJson(value) {
-  let mark = ""; // A bigint passes through JSON.stringify() as a marked string.
   const json = JSON.stringify(value, (_, member) => {
-    if (typeof member === "bigint") return (mark ||= `bigint ${Math.random()} ${Math.random()} `) + member;
+    if (typeof member === "bigint") return /** @type {any} */ (JSON).rawJSON(`${member}`);
     if (typeof member !== "number" || Number.isFinite(member)) return member;
     throw new TypeError(`JSON cannot express ${member}`);
   });
   if (json === undefined) throw new TypeError(`JSON cannot express a value of type ${typeof value}; use null instead`);
-  return mark ? json.replace(new RegExp(`"${mark}(-?\\d+)"`, "g"), "$1") : json;
+  return json;
 }
 
 /** @param {any} json */
@@ -118,8 +117,9 @@ export function sqlParameter(value) {
   if (typeof value === "bigint" || (Number.isFinite(value) && !Number.isInteger(value))) return { number: `${value}` };
   if (value instanceof Date) return { timestamp: value.toISOString() };
   if (Array.isArray(value)) return value.map(sqlParameter);
+  if (/** @type {any} */ (JSON).isRawJSON(value)) return strictJson(value);
   if (value === null || Object.getPrototypeOf(value) !== Object.prototype) return encode(value);
-  return ["number", "hex"].includes(Object.keys(value).join()) ? value : JSON.stringify(value);
+  return ["number", "hex"].includes(Object.keys(value).join()) ? value : strictJson(value);
 }
 
 /**

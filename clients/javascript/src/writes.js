@@ -1,93 +1,77 @@
 // Finds out whether a branch has written, and asks the server only if its connection has not shown that.
 import * as rules from "./rules.js";
+import { tapOf } from "./tap.js";
 
 /** @typedef {import("./drivers.js").Session} Session */
 
 export class PostgresqlWrites {
   #seen = false;
-  #note = (/** @type {{text: string}} */ { text }) => void (this.#seen ||= rules.CHANGED_ROWS.test(text));
+  /** Whether a statement that has bypassed the tap has ended the transaction. */
+  hasEnded = false;
+  #hear = (/** @type {{text: string}} */ { text }) => {
+    this.#seen ||= rules.CHANGED_ROWS.test(text);
+    this.hasEnded ||= /^(COMMIT|BEGIN|START|PREPARE TRANSACTION)/.test(text);
+  };
 
   /** @param {Session} session */
   constructor(session) {
     this.session = session;
   }
 
-  async begun() {
-    this.session.connection.connection?.on("commandComplete", this.#note);
+  begun() {
+    this.session.connection.connection?.on("commandComplete", this.#hear);
   }
+
+  note() {}
 
   async hasWritten() {
     return this.#seen || (await this.session.query(rules.HAS_ONLY_READ)).rowCount !== 1;
   }
 
   close() {
-    this.session.connection.connection?.off("commandComplete", this.#note);
+    this.session.connection.connection?.off("commandComplete", this.#hear);
   }
 }
 
 /** The server counts writes only for the whole session, so a first count must precede the branch's statements. */
 export class XaWrites {
   #seen = false;
-  /** The number of commands that the driver has shown, including those that begin the branch. */
-  #observed = 0;
-  #isEmpty = false;
+  #isEmpty = true;
   /** @type {Promise<string | undefined> | undefined} */ #before;
-  close = () => {};
+  hasEnded = false; // The server itself rejects every statement that would end an XA transaction.
 
-  /**
-   * Call this before XA START. All commands of mysql2 pass through addCommand(), and run in that order.
-   * @param {Session} session
-   */
-  constructor(session) {
+  /** @param {Session} session @param {boolean} counts Without a count, any statement counts as a write. */
+  constructor(session, counts) {
     this.session = session;
-    if (session.announce) {
-      session.announce = (sql) => (this.#needsCount(sql) ? (this.#before = this.#tryCount()) : this.#before);
-      return;
-    }
-    const { connection } = session;
-    const add = connection.addCommand;
-    if (typeof add !== "function" || Object.hasOwn(connection, "addCommand")) return;
-    const observe = (connection.addCommand = (/** @type {{sql?: string, query?: string}} */ command) => {
-      const number = ++this.#observed;
-      if (this.#needsCount(command.sql ?? command.query ?? "")) {
-        const count = this.#tryCount();
-        if (this.#observed > number) this.#before = count; // A wrapper of query() could delay it.
-      }
-      return add.call(connection, command);
-    });
-    this.close = () => void (connection.addCommand === observe && delete connection.addCommand);
+    this.counts = counts;
   }
 
-  /**
-   * Notes a statement, and returns whether the first count must precede it.
-   * @param {string} sql
-   */
-  #needsCount(sql) {
-    const isFirst = this.#isEmpty;
-    this.#isEmpty = false;
+  /** @param {unknown} [counts] The rows of the first count, if it has come with the beginning. */
+  begun(counts) {
+    if (counts) this.#before = Promise.resolve(JSON.stringify(counts));
+  }
+
+  /** @param {string} sql The driver runs it after any statement that this method sends. */
+  note(sql) {
     this.#seen ||= rules.WRITING_STATEMENT.test(sql);
-    return isFirst && !this.#seen && !this.#before;
-  }
-
-  #tryCount() {
-    return this.#count().catch(() => undefined);
+    if (this.#isEmpty && !this.#seen && !this.#before && this.counts) {
+      const { connection } = this.session;
+      const [{ commands }, count] = [tapOf(connection), this.#count().catch(() => undefined)];
+      // A wrapper of query() could delay the count.
+      if (!connection.addCommand || tapOf(connection).commands > commands) this.#before = count;
+    }
+    this.#isEmpty = false;
   }
 
   async #count() {
     return JSON.stringify(await this.session.query(rules.COUNT_WRITES));
   }
 
-  /** @param {unknown} [counts] The rows of the first count, if it has come with the beginning. */
-  async begun(counts) {
-    if (counts) this.#before = Promise.resolve(JSON.stringify(counts));
-    this.#isEmpty = this.#observed > 0 || this.session.announce !== undefined;
-    if (!this.#isEmpty) await (this.#before ??= this.#count());
-  }
-
   async hasWritten() {
-    this.close();
     if (this.#seen || this.#isEmpty) return this.#seen;
     const before = await this.#before;
     return !before || before === "[]" || before !== (await this.#count());
   }
+
+  close() {}
 }

@@ -1,20 +1,17 @@
 // Lets blocks use a library that accepts a pool. A query joins a block only through the instance that the block
 // receives, unless the application has chosen the asynchronous context with ambient().
-import { currentSnapshots, currentUnit, trackPermanently } from "../context.js";
+import { current, currentSnapshots } from "../context.js";
 import { driverOf } from "../drivers.js";
 import { invalid } from "../errors.js";
 import { KYSELY_DERIVATIONS, followKysely, followTransactions } from "../inner.js";
 import { Lease } from "./lease.js";
-import { checkOf } from "./outside.js";
-import { checkedPool, leasingPool, wrongPool } from "./pools.js";
+import { leasingPool, wrongPool } from "./pools.js";
 import { PrismaBlocks } from "./prisma.js";
 import { Turns } from "./turns.js";
 
 /** @typedef {(instance: any) => any} Derive Repeats on a block's instance the calls that have derived an instance. */
 
 /** @type {WeakMap<object, {attachment: Attachment, derive: Derive}>} */ const attached = new WeakMap();
-/** The context slows all promises, so a strict client looks for mistakes only in the first blocks of an instance. */
-const WATCHED_BLOCKS = 100;
 
 /** @param {any} instance */
 function originOf(instance) {
@@ -49,10 +46,8 @@ function noteDerivations(holder, name) {
 
 /** A pool, and the function that creates a library's instances on it. */
 class Attachment {
-  /** @type {WeakMap<object, {database: string, instanceFor: (derive: Derive) => any}>} By the guard of each block. */
+  /** @type {WeakMap<object, (derive: Derive) => any>} The instances of each block, by its guard. */
   blocks = new WeakMap();
-  isAmbient = false;
-  #opened = 0;
   /** @type {PrismaBlocks | undefined} */ #prisma;
 
   /** @param {object} pool @param {(pool: any, forBlock: boolean) => any} build */
@@ -60,15 +55,14 @@ class Attachment {
     this.pool = pool;
     this.build = build;
     this.driver = driverOf("the first argument of attach()", pool, true);
-    const check = checkOf(this.driver.identity, this.blocks);
-    const original = (this.original = build(checkedPool(pool, check), false));
+    const original = (this.original = build(pool, false));
     if (!original?.$transaction && !original?.$client && !original?.selectNoFrom) {
       throw new TypeError(
         "the function must return an instance of Prisma 7, Drizzle or Kysely; Prisma 8 is not supported",
       );
     }
     if (!original.$transaction) return;
-    this.#prisma = new PrismaBlocks(original, pool, (view) => build(view, true), check);
+    this.#prisma = new PrismaBlocks(original, pool, (view) => build(view, true), this.driver.identity);
     noteDerivations(original._originalClient, "$extends");
   }
 
@@ -85,7 +79,6 @@ class Attachment {
       settle,
       isBusy: plain.isBusy ?? (() => Boolean(turns?.running)),
       translate: (error) => this.#translate(error),
-      watchReads() {},
       expose: async (guard, terms) => {
         const own = (turns = new Turns(database, this.driver.dialect, session, guard, terms));
         ended.then(() => own.close());
@@ -99,10 +92,7 @@ class Attachment {
           instances.set(how, instance);
           return instance;
         };
-        this.blocks.set(guard, { database, instanceFor });
-        const hasExtensions = this.#prisma && !this.original._extensions.isEmpty();
-        if (this.isAmbient) guard.tracking = "required";
-        else if (this.#opened++ < WATCHED_BLOCKS || hasExtensions) guard.tracking ??= "wanted";
+        this.blocks.set(guard, instanceFor);
         return { handle: instanceFor(derive) };
       },
     };
@@ -149,7 +139,9 @@ class Attachment {
 /** @param {string} database @param {unknown} source @returns {import("../drivers.js").Driver | undefined} */
 export function attachedDriverOf(database, source) {
   const origin = originOf(source);
-  return origin && { ...origin.attachment.driver, pool: undefined, open: () => origin.attachment.open(database, origin.derive) };
+  if (!origin) return undefined;
+  const { attachment, derive } = origin;
+  return { ...attachment.driver, pool: undefined, library: "attached", open: () => attachment.open(database, derive) };
 }
 
 /**
@@ -174,7 +166,8 @@ export function attach(pool, build) {
 
 /**
  * Returns an object that acts as the block's instance in code that a block calls, and as `instance` elsewhere. It is
- * for frameworks that inject one instance, such as NestJS. It finds the block by following calls and native promises.
+ * for frameworks that inject one instance, such as NestJS. It finds the block in the asynchronous context, which a
+ * shared queue can give to another request's work.
  * @template {object} T
  * @param {T} instance A result of attach(), or an instance that is derived from one.
  * @returns {T}
@@ -183,17 +176,15 @@ export function ambient(instance) {
   const origin = originOf(instance);
   if (!origin) throw new TypeError("ambient() needs a result of attach()");
   const { attachment, derive } = origin;
-  attachment.isAmbient = true;
-  trackPermanently();
-  /** @returns {any} */
-  function current() {
-    const guards = [currentUnit(), ...(currentSnapshots() ?? []).reverse()].map((each) => each?.guard);
-    const guard = guards.find((each) => each && attachment.blocks.has(each));
-    return guard ? attachment.blocks.get(guard)?.instanceFor(derive) : instance;
+  /** @returns {any} The tasks that outlive a failed block keep its instance, so that they commit nothing. */
+  function chosen() {
+    const unit = current()?.scope?.unit;
+    const blocks = [...(unit?.isRunning || unit?.failure ? [unit] : []), ...currentSnapshots().reverse()];
+    return blocks.map(({ guard }) => attachment.blocks.get(guard)).find(Boolean)?.(derive) ?? instance;
   }
   const proxy = new Proxy(instance, {
     get(_, name) {
-      const target = current();
+      const target = chosen();
       const member = target[name];
       // Kysely's `fn` is a function with properties, which binding would drop.
       const isMethod = typeof member === "function" && name !== "constructor" && Object.keys(member).length === 0;

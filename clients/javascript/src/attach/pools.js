@@ -1,5 +1,4 @@
 // Gives leases the interfaces of the pools and connections of pg, mysql2 and mariadb.
-import { mayWrite, sqlOf } from "../control.js";
 import { invalid } from "../errors.js";
 
 /** @typedef {import("./lease.js").Lease} Lease */
@@ -22,50 +21,6 @@ function viewOf(pool, members) {
       if (member !== undefined && Object.hasOwn(members, name)) return members[name];
       return typeof member === "function" && name !== "constructor" ? member.bind(pool) : member;
     },
-  });
-}
-
-/**
- * Returns a view that calls `check` before each use of the server, also through the connections that it lends.
- * @param {any} pool @param {import("./outside.js").Check} check @returns {any}
- */
-export function checkedPool(pool, check) {
-  /** @type {WeakMap<object, object>} A library recognizes a connection that it has seen. */
-  const views = new WeakMap();
-  /** @type {WeakMap<object, object>} */ const connections = new WeakMap();
-  /** @param {any} target @param {boolean} isReserved */
-  const senders = (target, isReserved) =>
-    Object.fromEntries(
-      SENDERS.map((name) => [
-        name,
-        (/** @type {unknown[]} */ ...args) => {
-          check(() => mayWrite(sqlOf(args[0]) ?? ""), isReserved);
-          return target[name](...args);
-        },
-      ]),
-    );
-  /** @param {any} connection */
-  function lend(connection) {
-    if (!connection || views.has(connection)) return views.get(connection);
-    const view = viewOf(connection, senders(connection, true));
-    views.set(connection, view);
-    connections.set(view, connection);
-    return view;
-  }
-  /** @param {string} name @param {any} [callback] */
-  function reserve(name, callback) {
-    check(() => false);
-    if (typeof callback !== "function") return pool[name]().then(lend);
-    return pool[name]((/** @type {any[]} */ ...[error, connection, ...rest]) =>
-      callback(error, lend(connection), ...rest),
-    );
-  }
-  return viewOf(pool, {
-    ...senders(pool, false),
-    connect: reserve.bind(null, "connect"),
-    getConnection: reserve.bind(null, "getConnection"),
-    releaseConnection: (/** @type {object} */ view) => pool.releaseConnection(connections.get(view) ?? view),
-    promise: () => checkedPool(pool.promise(), check),
   });
 }
 

@@ -5,10 +5,10 @@
 // asynchronous context confirms it, and is refused otherwise.
 //
 // Prisma has no extension point for any of this, so the module wraps the private methods that HOOKS lists.
-import { currentLevel, isInside, runAt, trackUntil } from "../context.js";
-import { mayWrite } from "../control.js";
+import { current, currentScope, currentSnapshots, runIn } from "../context.js";
 import { invalid } from "../errors.js";
 import { callInner } from "../inner.js";
+import { checkUse } from "../outside.js";
 import { Lease, controlOf, resultOf, statementOf } from "./lease.js";
 import { leasingPool, wrongPool } from "./pools.js";
 
@@ -58,9 +58,14 @@ function transactionOf(client) {
   return found;
 }
 
-/** @param {{action: string, args: any}} request */
-function isWrite({ action, args }) {
-  return action.endsWith("Raw") ? mayWrite(String(args?.sql ?? args?.[0] ?? "")) : WRITES.test(action);
+/** @param {{action: string, args: any}} request @returns {string} A statement of the same kind. */
+function sqlFor({ action, args }) {
+  return action.endsWith("Raw") ? String(args?.sql ?? args?.[0] ?? "") : WRITES.test(action) ? "UPDATE" : "SELECT";
+}
+
+/** @template T @param {Level} level @param {() => T} work */
+function runAt(level, work) {
+  return runIn({ ...current(), level }, work);
 }
 
 /** The block itself, an inner transaction or a list. The operations of one level run one at a time. */
@@ -85,7 +90,7 @@ class Level {
    */
   get innermost() {
     /** @type {Level | undefined} */ let found;
-    for (let level = currentLevel(); level; level = level.outer) {
+    for (let level = current()?.level; level; level = level.outer) {
       if (level.isOpen) found ??= level;
       if (level === this) return found ?? this;
     }
@@ -147,22 +152,13 @@ class Block extends Lease {
   /** Whether Prisma has begun the transaction on this lease. */
   isUsed = false;
   savepoints = 0;
-  #isTracked = false;
-  /** @type {unknown} Prisma's list of extensions for the object that the block receives. */ extensions;
   /** @type {any} The level of the block itself, while the transaction is open. */ top;
 
-  /** @param {Turns} turns @param {PrismaBlocks} owner @param {any} client @param {Promise<unknown>} ended */
-  constructor(turns, owner, client, ended) {
+  /** @param {Turns} turns @param {PrismaBlocks} owner @param {any} client */
+  constructor(turns, owner, client) {
     super(turns);
     this.owner = owner;
     this.client = client;
-    this.ended = ended;
-  }
-
-  /** Extensions and nested levels need the context, which a strict client's block may lack. */
-  track() {
-    if (!this.#isTracked) trackUntil(this.ended);
-    this.#isTracked = true;
   }
 
   /** @param {any[]} args @param {() => unknown} [perform] */
@@ -188,9 +184,9 @@ export class PrismaBlocks {
 
   /**
    * @param {any} original The application's client. @param {any} pool @param {(pool: any) => any} build
-   * @param {import("./outside.js").Check} check
+   * @param {object} identity That of the pool's driver.
    */
-  constructor(original, pool, build, check) {
+  constructor(original, pool, build, identity) {
     const refuse = () => {
       throw invalid("a Prisma extension has used the pool itself inside a block; query the client instead");
     };
@@ -201,7 +197,7 @@ export class PrismaBlocks {
     // Lazy queries of the application's client run in a block if it passes them to its $transaction([...]).
     install(original, {
       _request: (_, request, proceed) => {
-        if (!this.#levelOf(request)) check(() => isWrite(request), request.transaction?.kind === "itx");
+        if (!this.#levelOf(request)) checkUse(identity, sqlFor(request), request.transaction?.kind === "itx");
         return proceed(request);
       },
       _executeRequest: (client, request, proceed) =>
@@ -222,15 +218,15 @@ export class PrismaBlocks {
       const level = transactionOf(client)?.[LEVEL] ?? client._extensions.getAllClientExtensions()?.$assent?.();
       if (level) return level.innermost;
       const { block } = loan;
-      const running = currentLevel()?.block;
+      const running = current()?.level?.block;
       if (running?.client === loan.client) return running.top.innermost;
-      if (block?.top && isInside(block.turns.guard)) return block.top;
+      const enclosing = [currentScope()?.unit, ...currentSnapshots()];
+      if (block?.top && enclosing.some((each) => each?.guard === block.turns.guard)) return block.top;
       throw invalid("a Prisma extension has used its own client outside the block's calls; await that query there");
     };
     install(loan.client, {
       _request: (client, request, proceed) => {
         const level = this.#levelOf(request) ?? levelOf(client);
-        if (level.outer || client._extensions !== level.block.extensions) level.block.track();
         return runAt(level.innermost, () =>
           proceed({ ...request, transaction: request.transaction ?? level.transaction }),
         );
@@ -330,7 +326,7 @@ export class PrismaBlocks {
   /** @param {Turns} turns @param {Promise<unknown>} ended @returns {Promise<{handle: unknown}>} */
   async expose(turns, ended) {
     const loan = this.#idle.pop() ?? this.#newClient();
-    const block = (loan.block = new Block(turns, this, loan.client, ended));
+    const block = (loan.block = new Block(turns, this, loan.client));
     const begun = this.#begin(block);
     ended.then(async () => {
       loan.block = undefined;
@@ -341,7 +337,6 @@ export class PrismaBlocks {
     block.top = new Level(block, await begun, (sql) => turns.send(sql));
     if (!block.isUsed) throw wrongPool();
     const view = loan.client.$extends({ name: "assent", client: { $assent: () => block.top } });
-    block.extensions = view._extensions;
     if (view.$transaction === loan.client.$transaction) return { handle: view };
     // A plugin has wrapped the client in a proxy that replaces this method, and $extends() has dropped the proxy.
     const replaced = (/** @type {unknown[]} */ ...args) => runAt(block.top, () => loan.client.$transaction(...args));

@@ -3,21 +3,20 @@
 // separate the users of one session.
 import { clearTimeout, setTimeout } from "../clock.js";
 import { noteConflict } from "../conflicts.js";
-import { postgresql } from "../dialects.js";
+import { ER_LOCK_DEADLOCK, postgresql } from "../dialects.js";
 import { Aborted } from "../errors.js";
-import { transactionControlIn } from "../guard.js";
+import { callInner } from "../inner.js";
 import { LocalSettings } from "../orm/settings.js";
+import { tapOf } from "../tap.js";
 
 /**
  * @typedef {object} Terms
  * @property {number} patienceMs The longest wait for a transaction, stream or reserved connection that is idle.
- * @property {string} [database] The name under which the guard notes the first statement.
  * @property {string} [level] The block's isolation level.
  * @property {boolean} [isSnapshot]
  * @property {boolean} [isDistant]
  */
 
-const ER_LOCK_DEADLOCK = 1213;
 /** A holder that can give up its turn does so when it has been idle for this long while another waits. */
 const YIELD_MS = 250;
 
@@ -44,8 +43,7 @@ export class Turns {
     this.session = session;
     this.guard = guard;
     this.terms = terms;
-    /** @type {any} */ const unit = Object.defineProperty({ guard }, "ending", { get: () => !guard.open });
-    if (this.isPostgresql) this.#settings = new LocalSettings(unit, database, session);
+    if (this.isPostgresql) this.#settings = new LocalSettings(guard, database, session);
   }
 
   /** @param {() => Error} why */
@@ -119,18 +117,19 @@ export class Turns {
     }
   }
 
+  /** @param {string} sql It bypasses the connection's tap. */
+  #admit(sql) {
+    tapOf(this.session.connection).user?.admit(sql, "query");
+  }
+
   /**
    * Sends a statement for the holder of the turn.
    * @param {string} sql @param {unknown} [values] @param {() => unknown} [perform] @returns {Promise<any>}
    */
-  async send(sql, values, perform = () => this.session.query(sql)) {
+  async send(sql, values, perform = () => (this.#admit(sql), this.session.query(sql))) {
     if (!this.guard.open) throw this.guard.forbidLate();
     if (this.#ended) throw this.#ended;
-    const control = transactionControlIn(this.session.connection, sql);
-    if (control) throw this.guard.forbid(control);
-    this.guard.enter(this.database);
-    this.guard.noteSavepoint(this.session.connection, sql);
-    const ready = this.#settings?.before(sql, values) ?? this.session.announce?.(sql);
+    const ready = this.#settings?.before(sql, values);
     if (ready) await ready;
     if (!this.guard.open) throw this.guard.forbidLate();
     this.running++;
@@ -152,6 +151,7 @@ export class Turns {
    */
   #post(sql) {
     return this.send(sql, undefined, () => {
+      this.#admit(sql);
       const posted = this.session.post?.(sql)?.catch((cause) => this.#abort(cause));
       return posted ? undefined : this.session.query(sql);
     });
@@ -174,11 +174,9 @@ export class Turns {
    */
   inTransaction(work, isImplicit = false) {
     const posts = isImplicit && this.terms.isDistant;
-    return this.inSavepoint(
-      "assent_inner",
-      (sql) => (posts && !sql.startsWith("ROLLBACK") ? this.#post(sql) : this.send(sql)),
-      () => this.#settings?.during({}, work) ?? work(),
-    );
+    const send = (/** @type {string} */ sql) => (posts && !sql.startsWith("ROLLBACK") ? this.#post(sql) : this.send(sql));
+    const run = () => this.inSavepoint("assent_inner", send, () => this.#settings?.during({}, work) ?? work());
+    return isImplicit ? callInner(this.guard, run, [work]) : run();
   }
 
   /**

@@ -1,6 +1,7 @@
 // Decides to which unit each transaction of TypeORM or Sequelize belongs.
-import { currentScope, currentSnapshots, interruptedScope, runIn, trackPermanently } from "../context.js";
+import { current, currentScope, currentSnapshots, runIn } from "../context.js";
 import { invalid, requireKnown } from "../errors.js";
+import { requireNoTest, requireOutside } from "../outside.js";
 import { Unit, units } from "../unit.js";
 import { Link, hookFailed, links } from "./link.js";
 import { Member } from "./member.js";
@@ -9,7 +10,6 @@ import { typeorm } from "./typeorm.js";
 
 /** @typedef {(handle: any) => unknown} Callback */
 /** @typedef {{isolationLevel?: string, deferrable?: unknown}} Options */
-/** @typedef {(unit: Unit, join: () => Promise<unknown>) => Promise<unknown>} AroundJoin Runs an implicit join. */
 /**
  * @typedef {object} OrmTransaction
  * @property {any} handle An EntityManager of TypeORM, or a Transaction of Sequelize.
@@ -28,9 +28,10 @@ import { typeorm } from "./typeorm.js";
  */
 /**
  * @typedef {object} Hooks
+ * @property {() => void} admit Is called before the ORM takes a connection for a transaction of its own.
  * @property {(handle: unknown) => Link | undefined} newLink Is called when the ORM begins a transaction of its own.
- * @property {(options: Options, callback: Callback, native: (body: Callback) => unknown, around?: AroundJoin) =>
- *   unknown} managed Is called in place of transaction() with a callback.
+ * @property {(callback: Callback, native: (body: Callback) => unknown) => unknown} managed
+ *   Is called in place of transaction() with a callback.
  */
 /** @typedef {(source: any, hooks: Hooks) => Orm} Adapter */
 
@@ -45,46 +46,46 @@ export function ormOf(source) {
   if (!adapter || orms.has(source)) return orms.get(source);
   /** @type {Hooks} */
   const hooks = {
+    admit() {
+      if (orm.adoption || currentScope()?.unit.names.has(source)) requireOutside("this transaction", "use the client's join()");
+      if (orm.adoption) requireNoTest();
+    },
     newLink(handle) {
-      const scope = currentScope();
-      if (scope?.unit.members.has(source) && !scope.inside.includes(source)) {
-        throw scope.unit.guard.forbid("a separate transaction in the same database");
-      }
       if (!orm.adoption) return undefined;
       const unit = Object.assign(new Unit(orm.adoption.shared), { owner: { source, handle } });
+      unit.names.set(source, orm.adoption.database);
       return new Link(unit, orm.adoption.database, orm.dialect);
     },
-    managed(options, callback, native, around = (_, run) => run()) {
-      const scope = orm.adoption?.shared.strict ? undefined : (currentScope() ?? interruptedScope());
-      // In both ORMs, a transaction() call inside another one of the same instance is independent of it.
-      const joins = scope && !scope.inside.includes(source) && (orm.adoption || scope.unit.members.has(source));
-      if (!joins) return own(source, orm, callback, native);
-      return around(scope.unit, () => join(scope, source, orm, options, callback));
+    async managed(callback, native) {
+      const scope = currentScope();
+      if (scope?.rehearse && (orm.adoption || scope.unit.members.has(source)))
+        return scope.rehearse({}, () => join({ unit: scope.unit, inside: [] }, source, orm, {}, callback));
+      hooks.admit();
+      return orm.adoption ? own(source, orm.adoption.database, callback, native) : native(callback);
     },
   };
   /** @type {Orm} */ const orm = adapter(source, hooks);
   orms.set(source, orm);
-  trackPermanently();
   return orm;
 }
 
-/** @param {object} source @param {Orm} orm @param {Callback} callback @param {(body: Callback) => unknown} native */
-async function own(source, { adoption }, callback, native) {
-  const snapshots = currentSnapshots();
+/** @param {object} source @param {string} database @param {Callback} callback @param {(body: Callback) => unknown} native */
+async function own(source, database, callback, native) {
+  /** @type {any} It gets its unit when the ORM has begun, and also encloses the ORM's hooks before the commit. */
+  const scope = { inside: [source] };
+  const context = { scope, snapshots: currentSnapshots() };
   /** @type {Link | undefined} */ let link;
+  /** @type {Callback} */
+  const body = async (handle) => {
+    const owner = (link = links.get(handle));
+    if (!owner) throw hookFailed(database);
+    owner.requireBegun();
+    scope.unit = owner.unit;
+    owner.inCallback = owner.isManaged = true;
+    return owner.unit.run(() => runIn(context, async () => callback(handle))).finally(() => (owner.inCallback = false));
+  };
   try {
-    return await native(async (handle) => {
-      const owner = (link = links.get(handle));
-      if (!owner && adoption) throw hookFailed(adoption.database);
-      if (!owner) return callback(handle);
-      owner.requireBegun();
-      owner.inCallback = owner.isManaged = true;
-      try {
-        return await runIn({ scope: { unit: owner.unit, inside: [source] }, snapshots }, () => callback(handle));
-      } finally {
-        owner.inCallback = false;
-      }
-    });
+    return await runIn(context, () => native(body));
   } catch (error) {
     // Both ORMs ignore the errors of a rollback.
     throw link?.isMixed ? link.unit.failure?.error : (link?.unit.watchdog.expiry?.reason ?? error);
@@ -106,7 +107,7 @@ async function own(source, { adoption }, callback, native) {
 async function join({ unit, inside }, source, orm, options, callback) {
   if (!unit.guard.open) throw unit.guard.forbidLate();
   const scope = { unit, inside: [...inside, source], outer: currentScope() };
-  const context = { scope, snapshots: currentSnapshots() };
+  const context = { ...current(), scope, isOutside: false };
   const run = (/** @type {unknown} */ handle) => runIn(context, () => orm.supply(handle, () => callback(handle)));
   const owner = unit.owner?.source === source ? unit.owner : undefined;
   let member = unit.members.get(source);
@@ -116,17 +117,14 @@ async function join({ unit, inside }, source, orm, options, callback) {
   if (owner) return unit.runInner(unit.parts[0].database.name, () => run(owner.handle));
   if (member === undefined) {
     const { adoption } = orm;
-    if (adoption?.shared !== unit.shared || unit.parts.some((part) => part.database.name === adoption.database)) {
+    if (adoption?.shared !== unit.shared || [...unit.names.values()].includes(adoption.database)) {
       throw unit.guard.forbid("a transaction of another client, or a second connection to one database,");
     }
-    unit.members.set(source, (member = new Member(unit, adoption.database, orm, options, true)));
+    member = new Member(unit, source, adoption.database, orm, options, true);
   } else if (options.deferrable && !member.options.deferrable) {
     throw unit.guard.forbid("the option deferrable in a database that has already joined without it");
   }
-  const isNested = inside.includes(source);
-  const enclosing = unit.owner && !isNested ? inside.map((each) => unit.members.get(each)?.database) : [];
-  unit.guard.nest(member.database, enclosing);
-  return member.run(run, scope, isNested);
+  return member.run(run, scope, inside.includes(source));
 }
 
 /**
@@ -153,11 +151,11 @@ export async function joinExplicitly(outer, source, callback, options) {
  * @param {import("../unit.js").Shared} shared @param {object} sources
  */
 export function adopt(shared, sources) {
-  if (!shared.onePhase) throw new TypeError("adopt() needs a client with the option onePhase: true");
   for (const [database, source] of Object.entries(sources)) {
     const orm = ormOf(source);
     if (!orm) throw new TypeError(`${database} must be a TypeORM DataSource or a Sequelize instance`);
     orm.adoption = { shared, database };
+    shared.adopted.add(database);
   }
 }
 

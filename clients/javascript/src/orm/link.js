@@ -4,8 +4,7 @@ import { runIn } from "../context.js";
 import { ER_XAER_RMFAIL, mysql } from "../dialects.js";
 import { sessionOn } from "../drivers.js";
 import { Mixed, invalid } from "../errors.js";
-import { transactionControlIn } from "../guard.js";
-import { tap } from "../tap.js";
+import { tapOf } from "../tap.js";
 
 export const NO_ROWS = { rows: [] };
 /** @type {WeakMap<object, Link | undefined>} The link of each EntityManager and Transaction. */
@@ -31,6 +30,7 @@ export class Link {
   detach = () => {};
   /** @type {import("./settings.js").LocalSettings["before"] | undefined} */ before;
   /** @type {Promise<unknown> | undefined} */ #ended;
+  /** @type {import("../tap.js").User | undefined} */ #user;
 
   /**
    * @param {import("../unit.js").Unit} unit @param {string} database
@@ -45,21 +45,20 @@ export class Link {
   /**
    * Call this just before the ORM begins the transaction.
    * @param {any} connection @param {() => Promise<any>} [connect] It opens another one outside the ORM's pool.
+   * @param {string} [level] The isolation level that the ORM sets.
    */
-  attach(connection, connect) {
+  attach(connection, connect, level) {
     const session = sessionOn(connection, this.dialect, connect);
     const divert = (/** @type {string} */ sql) => {
-      this.unit.guard.enter(this.database);
-      if (!this.part && /START TRANSACTION;?$/.test(sql)) return this.begin(session);
-      const end = /^\s*(COMMIT|ROLLBACK)[\s;]*$/i.exec(sql);
-      if (end && (!this.inCallback || this.#isAlone)) return this.end(end[1].toUpperCase());
-      if (this.unit.ending || this.unit.guard.doom) return Promise.reject(this.unit.guard.forbidLate());
-      this.unit.guard.noteSavepoint(connection, sql, this.database);
-      const control = transactionControlIn(connection, sql);
-      if (control && !this.#isAlone) return Promise.reject(this.unit.guard.forbid(control));
-      // Migrations have their own BEGIN and COMMIT. With nothing to coordinate, the transaction is left to the ORM.
-      if (control && this.dialect !== mysql) this.#close();
-      return undefined;
+      if (!this.part && /START TRANSACTION;?$/.test(sql)) return this.begin(session).finally(() => this.part && (this.part.level ??= level));
+      const end = this.inCallback ? undefined : /^\s*(COMMIT|ROLLBACK)[\s;]*$/i.exec(sql);
+      return end ? this.end(end[1].toUpperCase()) : undefined;
+    };
+    // A migration has no callback, and may have its own BEGIN and COMMIT. Its transaction is then left to the ORM.
+    const admit = (/** @type {string | undefined} */ sql, /** @type {string} */ method) => {
+      if (!this.part?.admit(sql, method, !this.isManaged && this.#isAlone) || this.dialect === mysql) return;
+      this.unit.guard.moveTo("ending");
+      this.#close();
     };
     // XA rejects DDL, before which the server would otherwise commit. With nothing to coordinate, the link does that.
     /** @type {Promise<any> | undefined} */ let implicitCommit;
@@ -68,7 +67,10 @@ export class Link {
       if (/^\W*(ROLLBACK|XA)\b/i.test(error.sql) || (this.unit.ending && !implicitCommit)) return undefined;
       return (implicitCommit ??= this.end("COMMIT"));
     };
-    this.detach = tap(connection, divert, this.dialect === mysql ? { recover } : { before: this.before });
+    const hear = (/** @type {[string, unknown, number]} */ ...outcome) => this.part?.hear?.(...outcome);
+    const tap = tapOf(connection);
+    tap.user = this.#user = { divert, admit, ...(this.dialect === mysql ? { recover, hear } : { before: this.before }) };
+    this.detach = () => void (tap.user === this.#user && (tap.user = undefined));
   }
 
   /** Call this after the ORM has begun the transaction, and before the application can write in it. */
@@ -87,15 +89,14 @@ export class Link {
   }
 
   #close() {
-    this.unit.interrupted ||= this.inCallback;
     this.detach();
     this.unit.close();
   }
 
   /** @param {import("../drivers.js").Session} session */
   async begin(session) {
-    this.part = this.unit.add(this.database, this.dialect, session);
-    await this.part.begin(this.unit.branches.get(this.database), this.hasCompany);
+    this.part = this.unit.add(this.database, this.dialect, session, this.hasCompany, this.#user);
+    await this.part.begin();
     return NO_ROWS;
   }
 
@@ -108,7 +109,7 @@ export class Link {
       await this.unit.fail(error);
     }
     this.#close();
-    if (!this.isManaged && this.unit.hooks.length > 0) runIn({}, () => this.unit.runHooks());
+    if (!this.isManaged && this.unit.hooks.length > 0) runIn(undefined, () => this.unit.runHooks());
   }
 
   /** @param {string} command COMMIT or ROLLBACK. @returns {Promise<unknown>} */

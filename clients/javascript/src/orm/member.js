@@ -1,5 +1,6 @@
 // An ORM's transaction that has joined a unit. Its COMMIT waits for the unit's outcome, so the ORM's hooks before the
 // commit belong to the unit, and those after it run only when every database has committed.
+import { runIn } from "../context.js";
 import { postgresql } from "../dialects.js";
 import { Link, NO_ROWS } from "./link.js";
 import { LocalSettings } from "./settings.js";
@@ -14,17 +15,19 @@ export class Member extends Link {
   /** @type {LocalSettings | undefined} */ #settings;
 
   /**
-   * @param {import("../unit.js").Unit} unit @param {string} database @param {import("./index.js").Orm} orm
-   * @param {import("./index.js").Options} options @param {boolean} hasCompany
+   * @param {import("../unit.js").Unit} unit @param {object} source @param {string} database
+   * @param {import("./index.js").Orm} orm @param {import("./index.js").Options} options @param {boolean} hasCompany
    */
-  constructor(unit, database, orm, options, hasCompany) {
+  constructor(unit, source, database, orm, options, hasCompany) {
     super(unit, database, orm.dialect);
+    unit.members.set(source, this);
+    unit.names.set(source, database);
     this.hasCompany = hasCompany;
     this.options = options;
     this.orm = orm;
     this.before = (/** @type {string} */ sql, /** @type {unknown} */ values) => this.#settings?.before(sql, values);
     this.transaction = orm.create(this, options);
-    this.begun = this.transaction.begin();
+    this.begun = runIn(undefined, this.transaction.begin);
   }
 
   /**
@@ -59,7 +62,7 @@ export class Member extends Link {
   async begin(session) {
     this.onConnection();
     const result = await super.begin(session);
-    if (this.dialect === postgresql) this.#settings = new LocalSettings(this.unit, this.database, session);
+    if (this.dialect === postgresql) this.#settings = new LocalSettings(this.unit.guard, this.database, session);
     if (!this.unit.ending) return result;
     await this.part?.rollBack(); // The unit has failed in the meantime.
     throw this.unit.guard.forbidLate();

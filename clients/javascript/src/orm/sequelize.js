@@ -1,8 +1,9 @@
 // The adapter for an instance of Sequelize 6.
+import { current } from "../context.js";
 import { mysql, postgresql } from "../dialects.js";
 import { AssentError } from "../errors.js";
 import { callInner } from "../inner.js";
-import { checkRead } from "../reads.js";
+import { checkRead, checkUse } from "../outside.js";
 import { links } from "./link.js";
 
 /** CLS holds one transaction for all instances, but a block has one for each. They are stored under this key. */
@@ -22,7 +23,7 @@ const TEMPORARY_FUNCTION = new RegExp(
 function heldFor(source) {
   const namespace = source.Sequelize._cls;
   const [held, block] = [namespace?.get("transaction"), namespace?.get(BLOCK)];
-  if (!block || (held?.sequelize === source && held !== block.before)) return held;
+  if (!block || current()?.isOutside || (held?.sequelize === source && held !== block.before)) return held;
   return block.handles.find((/** @type {any} */ handle) => handle.sequelize === source) ?? held;
 }
 
@@ -80,7 +81,7 @@ function withoutTemporaryFunction(sql) {
 }
 
 /** @type {import("./index.js").Adapter} */
-export function sequelize(source, { newLink, managed }) {
+export function sequelize(source, { admit, newLink, managed }) {
   const { Sequelize } = source;
   const dialect = source.getDialect();
   const usesCls = /\._cls\b/.test(Sequelize?._clsRun); // The field itself exists only after useCLS().
@@ -93,9 +94,10 @@ export function sequelize(source, { newLink, managed }) {
   const query = source.query.bind(source);
   source.query = async (/** @type {any} */ sql, /** @type {any} */ options) => {
     const transaction = options?.transaction === undefined ? heldFor(source) : options.transaction;
-    if (!links.get(transaction)?.isSnapshot) checkRead(source, sql?.query ?? sql);
-    if (options?.exception && links.get(transaction) && sql.query)
-      sql = { ...sql, query: withoutTemporaryFunction(sql.query) };
+    const [link, text] = [links.get(transaction), String(sql?.query ?? sql)];
+    if (!link) checkUse(source, text, Boolean(transaction));
+    else if (!link.isSnapshot) checkRead(source, text);
+    if (options?.exception && link && sql.query) sql = { ...sql, query: withoutTemporaryFunction(sql.query) };
     return query(sql, transaction === options?.transaction ? options : { ...options, transaction });
   };
 
@@ -108,7 +110,7 @@ export function sequelize(source, { newLink, managed }) {
   queries.startTransaction = async (/** @type {any} */ handle, /** @type {unknown} */ options) => {
     const link = handle.parent ? links.get(handle.parent) : (links.get(handle) ?? newLink(handle));
     links.set(handle, link);
-    if (!handle.parent) link?.attach(handle.connection, connect);
+    if (!handle.parent) link?.attach(handle.connection, connect, handle.options.isolationLevel);
     return startTransaction.call(queries, handle, options).catch(unwrap);
   };
   queries.commitTransaction = async (/** @type {any} */ handle, /** @type {object} */ options) => {
@@ -124,11 +126,10 @@ export function sequelize(source, { newLink, managed }) {
   queries.rollbackTransaction = async (/** @type {unknown[]} */ ...args) =>
     rollbackTransaction.apply(queries, args).catch(unwrap);
   const transaction = source.transaction.bind(source);
-  source.transaction = (/** @type {any[]} */ ...args) => {
+  source.transaction = async (/** @type {any[]} */ ...args) => {
     const [options, callback] = typeof args[0] === "function" ? [undefined, args[0]] : args;
-    if (!callback) return transaction(...args);
     if (options?.transaction) return callInner(links.get(options.transaction)?.unit.guard, transaction, args);
-    return managed(options ?? {}, callback, (body) => transaction(options, body));
+    return callback ? managed(callback, (body) => transaction(options, body)) : (admit(), transaction(...args));
   };
 
   return {

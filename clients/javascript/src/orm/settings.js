@@ -94,9 +94,9 @@ export class LocalSettings {
   #isOver = false;
   /** @type {Promise<unknown> | undefined} Later statements wait for it, so that they keep their order. */ #pending;
 
-  /** @param {import("../unit.js").Unit} unit @param {string} database @param {import("../drivers.js").Session} session */
-  constructor(unit, database, session) {
-    this.unit = unit;
+  /** @param {import("../guard.js").Guard} guard @param {string} database @param {import("../drivers.js").Session} session */
+  constructor(guard, database, session) {
+    this.guard = guard;
     this.database = database;
     this.session = session;
   }
@@ -133,7 +133,7 @@ export class LocalSettings {
   }
 
   #refuseOverlap() {
-    return this.unit.guard.refuse(
+    return this.guard.refuse(
       `a local setting in ${this.database} would apply to a concurrent inner transaction; run them one after the other`,
     );
   }
@@ -144,13 +144,14 @@ export class LocalSettings {
    */
   before(sql, values) {
     /** @type {(() => Promise<unknown>)[]} */ const steps = [];
+    const isAtWork = this.guard.open && !this.guard.hasReturned;
     try {
-      if (this.#isOver && this.#earlier.size > 0 && this.unit.guard.open && !/^(RELEASE|ROLLBACK)/.test(sql)) {
+      if (this.#isOver && this.#earlier.size > 0 && isAtWork && !/^(RELEASE|ROLLBACK)/.test(sql)) {
         steps.push(...this.#restore());
       }
       const maySet = (this.#earlier.size > 0 ? /set/i : /local|set_config/i).test(sql);
       const signature = maySet ? signatureOf(sql, values) : undefined;
-      if (signature === undefined && this.unit.guard.open) this.#requireOwnSettings();
+      if (signature === undefined && isAtWork) this.#requireOwnSettings();
       if (maySet) steps.push(...this.#note(sql, values, signature ?? Symbol()));
     } catch (error) {
       return Promise.reject(error);
@@ -167,8 +168,8 @@ export class LocalSettings {
   /** @param {Promise<unknown> | undefined} earlier @param {(() => Promise<unknown>)[]} steps */
   async #runAfter(earlier, steps) {
     await earlier;
-    for (const step of steps) if (!this.unit.ending) await step();
-    if (this.unit.ending) throw this.unit.guard.forbidLate();
+    for (const step of steps) if (this.guard.open) await step();
+    if (!this.guard.open) throw this.guard.forbidLate();
   }
 
   /** @param {string} sql @param {unknown} values @param {string | symbol} signature */
@@ -211,7 +212,7 @@ export class LocalSettings {
 
   *#restore() {
     if (this.#earlier.has(UNKNOWN)) {
-      throw this.unit.guard.refuse(
+      throw this.guard.refuse(
         `Assent cannot restore a local setting of an earlier inner transaction in ${this.database}; give ` +
           "set_config() its name and is_local as constants or parameters, and change a setting only once in each query",
       );

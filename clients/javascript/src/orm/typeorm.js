@@ -1,17 +1,18 @@
 // The adapter for a DataSource of TypeORM.
+import { currentScope } from "../context.js";
 import { mysql, postgresql } from "../dialects.js";
 import { AssentError } from "../errors.js";
-import { callInner, wrapMethod } from "../inner.js";
-import { checkRead } from "../reads.js";
+import { callInner } from "../inner.js";
+import { checkRead, checkUse } from "../outside.js";
+import { wrapMethod } from "../tap.js";
 import { links } from "./link.js";
-import { Transactional } from "./transactional.js";
 
 /** With this query, dropSchema lists the tables to drop. The participant's journal is removed from the result. */
 const TABLES_TO_DROP = /^SELECT (?:(?:concat\()?'DROP TABLE IF EXISTS |quote_ident\(schemaname\).* FROM "pg_tables")/;
 const JOURNAL = /\.["`]?assent_journal\b/;
 
 /** @type {import("./index.js").Adapter} */
-export function typeorm(source, { newLink, managed }) {
+export function typeorm(source, { admit, newLink, managed }) {
   const { type } = source.options;
   if (
     !["postgres", "mysql", "mariadb"].includes(type) ||
@@ -30,18 +31,19 @@ export function typeorm(source, { newLink, managed }) {
       return clearDatabase.apply(runner, given).finally(() => (isClearing = false));
     };
     /** @type {ReturnType<typeof newLink>} */ let link;
+    /** @type {string | undefined} In MariaDB and MySQL, TypeORM sets it before it begins. */ let level;
+    const check = (/** @type {string} */ sql) => {
+      if (!link?.isSnapshot) (link && (!link.unit.ending || link.unit === currentScope()?.unit) ? checkRead : checkUse)(source, sql);
+    };
     runner.query = async (/** @type {string} */ sql, /** @type {unknown[]} */ ...rest) => {
-      if (
-        sql === "START TRANSACTION" &&
-        runner.isTransactionActive &&
-        !runner.isReleased &&
-        (!link || link.unit.ending)
-      ) {
+      if (sql === "START TRANSACTION" && runner.isTransactionActive && !runner.isReleased && (!link || link.unit.ending)) {
+        if (nextLink === newLink && !(link && link.unit === currentScope()?.unit)) admit();
         const connection = await runner.connect();
-        if (!link || link.unit.ending) (link = nextLink(runner.manager))?.attach(connection);
+        if (!link || link.unit.ending) (link = nextLink(runner.manager))?.attach(connection, undefined, level);
         links.set(runner.manager, link);
       }
-      if (!link?.isSnapshot) checkRead(source, sql);
+      level = /^SET TRANSACTION ISOLATION LEVEL (.*)/.exec(sql)?.[1];
+      check(sql);
       if (isClearing && /^DROP TABLE/.test(sql) && JOURNAL.test(sql))
         throw new TypeError("this version of TypeORM would drop Assent's journal; see the package's peer dependencies");
       try {
@@ -54,7 +56,7 @@ export function typeorm(source, { newLink, managed }) {
       }
     };
     runner.stream = async (/** @type {string} */ sql, /** @type {unknown[]} */ ...rest) => {
-      if (!link?.isSnapshot) checkRead(source, sql);
+      check(sql);
       return stream.call(runner, sql, ...rest);
     };
     wrapMethod(runner.manager, "transaction", (call, args) => callInner(link?.unit.guard, call, args));
@@ -67,13 +69,9 @@ export function typeorm(source, { newLink, managed }) {
 
   source.createQueryRunner = (/** @type {unknown} */ mode) => linked(createQueryRunner(mode), newLink);
   const transaction = source.manager.transaction.bind(source.manager);
-  const transactional = new Transactional(source);
   source.manager.transaction = (/** @type {any[]} */ ...args) => {
     const [isolationLevel, callback] = typeof args[0] === "function" ? [undefined, args[0]] : args;
-    if (!callback) return transaction(...args);
-    return transactional.intercept((aroundJoin) =>
-      managed({ isolationLevel }, callback, (body) => transaction(isolationLevel, body), aroundJoin),
-    );
+    return callback ? managed(callback, (body) => transaction(isolationLevel, body)) : transaction(...args);
   };
 
   return {

@@ -2,7 +2,7 @@
 import { AsyncResource } from "node:async_hooks";
 import { createInterface } from "node:readline";
 
-import { Client } from "assent-client";
+import { Client, outside } from "assent-client";
 import pg from "pg";
 
 import { afterCommit, close, nested, newClient, open, settings, sql, subscribe, withNamespace } from "./harness.mjs";
@@ -14,7 +14,7 @@ const say = (word, error = "") => console.log(word, JSON.stringify(String(error)
 const hookError = new Error("the hook's own error");
 const CONFIRMATIONS = { committed: " confirmed", unconfirmed: " unconfirmed" };
 let sources = {};
-let db, kind, adopted, mode, withinMs, asked;
+let db, kind, adopted, mode, withinMs, asked, last, onePhase;
 const heard = [];
 /** A queue that restores each caller's context runs another request's work like this. */
 const inOtherRequest = AsyncResource.bind((work) => work());
@@ -32,6 +32,7 @@ function answerTo(error) {
 
 async function block(controller, connections, txn) {
   let runs;
+  last = txn;
   const steps = {
     sql: (name, statement) => (mode === "ambient" ? sources[name].query(statement) : sql(connections[name], statement)),
     nested: (name, statement) => inSavepoint(connections[name], (handle) => sql(handle, statement)),
@@ -42,10 +43,22 @@ async function block(controller, connections, txn) {
     },
     joined(name, statement) {
       runs = 0;
-      return db.retry({ [name]: sources[name] }, (own) => (runs++, sql(own[name], statement)));
+      return db.retry({ [name]: sources[name] }, (own) => (runs++, sql(own[name], statement)), { join: txn });
     },
     take: (name) => connections[name],
-    bypass: (name, statement) => sql(sources[name], statement),
+    bypass: (name, statement) => pg.Client.prototype.query.call(sources[name], statement),
+    escape: (name, statement) => sql(sources[name], statement),
+    inner: (name, statement) =>
+      adopted
+        ? sources[name].transaction((handle) => sql(handle, statement))
+        : db.atomic({ [name]: sources[name] }, (own) => sql(own[name], statement)),
+    async independent(name, statement) {
+      const others = await open("pools");
+      await db.atomic(others, (own) => sql(own[name], statement), { join: false }).finally(() => close(others));
+    },
+    txn: (key) => db.txn().put(key, "").commit(),
+    run: (key) => db.run((own) => own.put(key, "")),
+    "independent-txn": (key) => outside(() => steps.txn(key)),
     // A client of node-postgres has no such methods, so applications send the statement.
     call: (name, method) => (method in connections[name] ? connections[name][method]() : steps.sql(name, method)),
     get: async (key) => (await txn.get(key)).value,
@@ -102,7 +115,7 @@ async function retry(url, timeoutMs, id, row, firstIn, first) {
     if (id.startsWith("+")) txn.id = id.slice(1);
     txn.afterCommit(() => hooks++);
     for (const name of Object.keys(sources)) await sql(connections[name], `INSERT INTO trial VALUES ('${row}-${run}')`);
-    if (run === 1 && firstIn !== "-") await sql(connections[firstIn], first);
+    if ((run === 1 || first.startsWith("/* always */")) && firstIn !== "-") await sql(connections[firstIn], first);
     return run;
   }
   const options = { withinMs: 3000, ...(!"+-".includes(id[0]) && { id }) };
@@ -127,12 +140,16 @@ for (let fields; (fields = await read()); ) {
     await retry(...fields.slice(1));
     continue;
   }
+  if (verb === "late") {
+    await Promise.try(() => last.put(fields[1], "")).then(() => say("ok"), (error) => say("error", error));
+    continue;
+  }
   if (verb === "heard") {
     say(heard.splice(0).join("+") || "nothing");
     continue;
   }
   if (verb === "gateways") {
-    [db, withinMs] = [newClient(false, fields.slice(2)), Number(fields[1])];
+    [db, withinMs] = [newClient(onePhase, fields.slice(2)), Number(fields[1])];
     say("ok");
     continue;
   }
@@ -142,12 +159,13 @@ for (let fields; (fields = await read()); ) {
     continue;
   }
   if (verb === "open") [process.env.PGOPTIONS, kind, adopted] = [options, ...driver.split("+")];
-  if (verb !== "one-phase") {
+  if (verb === "open" || verb === "two-phase") onePhase = verb === "open" ? undefined : false;
+  if (verb !== "two-phase") {
     close(sources).catch(() => {}); // If a scenario has ended a connection, older versions of pg never finish this.
     const ledger = { elsewhere: { database: "postgres" }, "locked-out": { password: "wrong" } }[verb];
     sources = await open(kind, (name) => (verb === "shared" ? { poolSize: 2 } : name === "ledger" && ledger));
   }
-  db = newClient(verb === "one-phase" || adopted !== undefined, undefined, verb === "limited" ? 1000 : undefined);
+  db = newClient(onePhase, undefined, verb === "limited" ? 1000 : undefined);
   if (adopted) db.adopt(sources);
   say("ok");
 }

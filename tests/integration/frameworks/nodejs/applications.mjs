@@ -4,7 +4,7 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { randomUUID } from "node:crypto";
 import { after, test } from "node:test";
 
-import { Client } from "assent-client";
+import { Client, outside } from "assent-client";
 import { sandbox } from "assent-client/testing";
 import { Sequelize } from "sequelize";
 
@@ -28,7 +28,7 @@ const atLevel = (source, isolationLevel, body) =>
   source.transaction(source.manager ? isolationLevel : { isolationLevel }, body);
 
 async function assertIn(id, names) {
-  for (const name of NAMES) assert.equal(await has(observers[name], id), names.includes(name), name);
+  for (const name of NAMES) assert.equal(await outside(() => has(observers[name], id)), names.includes(name), name);
 }
 
 function testWith(kinds, name, body, changes) {
@@ -47,8 +47,8 @@ testWith(
   async (sources, id, client) => {
     let hooks = 0;
     await sources.depot.transaction(async (depot) => {
-      for (const each of [id, `${id}-2`]) await sources.shop.transaction((shop) => save(shop, each));
-      await sources.ledger.transaction(async (ledger) => {
+      for (const each of [id, `${id}-2`]) await client.join(depot, sources.shop, (shop) => save(shop, each));
+      await client.join(depot, sources.ledger, async (ledger) => {
         await saveAll({ ledger, depot }, id);
         for (const handle of [ledger, depot]) afterCommit(handle, () => assertIn(id, NAMES).then(() => hooks++));
         client.txnOf(ledger).put(`dc1/note/${id}`, "");
@@ -78,19 +78,19 @@ testWith(ORMS, "an inner transaction that fails or is not awaited rolls everythi
     [sources.ledger, sources.shop],
     [sources.shop, sources.ledger],
   ]) {
-    const failing = () => inner.transaction((handle) => save(handle, id).then(() => Promise.reject(failure)));
-    const around = (body) => outer.transaction((handle) => save(handle, id).then(body));
+    const failing = (own) => db.join(own, inner, (handle) => save(handle, id).then(() => Promise.reject(failure)));
+    const around = (body) => outer.transaction((handle) => save(handle, id).then(() => body(handle)));
     await assert.rejects(
-      around(() => failing().catch(() => {})),
+      around((own) => failing(own).catch(() => {})),
       { name: "Aborted", cause: failure },
     );
     let late;
-    const forget = () => void (late = assert.rejects(inner.transaction((handle) => save(handle, id))));
+    const forget = (own) => void (late = assert.rejects(db.join(own, inner, (handle) => save(handle, id))));
     await assert.rejects(around(forget), /await all/);
     await late;
     let resume;
-    const outlive = () => {
-      late = new Promise((resolve) => (resume = resolve)).then(() => inner.transaction((handle) => save(handle, id)));
+    const outlive = (own) => {
+      late = new Promise((resolve) => (resume = resolve)).then(() => db.join(own, inner, (handle) => save(handle, id)));
       throw failure;
     };
     await assert.rejects(around(outlive), failure);
@@ -127,14 +127,14 @@ testWith(ORMS, "isolation levels apply, and cannot change", async (sources) => {
     const check = async (handle) => {
       const id = randomUUID();
       await has(handle, id);
-      await save(observers[name], id);
+      await outside(() => save(observers[name], id));
       assert.equal(await has(handle, id), name !== "ledger");
     };
     await atLevel(sources[name], level, check);
-    await sources[other].transaction(() => atLevel(sources[name], level, check));
+    await sources[other].transaction((outer) => db.join(outer, sources[name], check, { isolationLevel: level }));
     await db.atomic(sources, (handles) => check(handles[name]), { isolationLevel: level.toLowerCase() });
     await assert.rejects(
-      db.atomic(sources, () => atLevel(sources[name], level, check)),
+      db.atomic(sources, (_, txn) => db.join(txn, sources[name], check, { isolationLevel: level })),
       /isolation level/,
     );
   }
@@ -169,10 +169,10 @@ testWith(
 
 testWith(
   ORMS,
-  "a transaction inside another of the same instance stays independent",
+  "a transaction inside another of the same instance is independent in outside()",
   async ({ shop }, id) => {
     const outer = shop.transaction(() =>
-      shop.transaction((inner) => save(inner, id)).then(() => Promise.reject(failure)),
+      outside(() => shop.transaction((inner) => save(inner, id))).then(() => Promise.reject(failure)),
     );
     await assert.rejects(outer, failure);
     await assertIn(id, ["shop"]);
@@ -182,24 +182,26 @@ testWith(
 
 testWith(
   ORMS,
-  "a migration can run DDL and COMMIT, unless that would split a transaction",
+  "a migration can run DDL, and without a callback COMMIT, unless that would split a transaction",
   async (sources, id, client) => {
     const ddl = (handle) => Promise.all(["a", "b"].map((name) => sql(handle, `DROP TABLE IF EXISTS migrated_${name}`)));
-    const commit = (handle) => sql(handle, "COMMIT");
-    for (const [name, migrate] of [
-      ["ledger", commit],
-      ["shop", ddl],
-      ["depot", ddl],
-    ]) {
-      const body = (handle) => save(handle, id).then(() => migrate(handle));
+    for (const name of ["shop", "depot"]) {
+      const body = (handle) => save(handle, id).then(() => ddl(handle));
       await assert.rejects(
         sources[name].transaction((handle) => client.txnOf(handle).put("dc1/k", "") && body(handle)),
       );
       assert.equal(await has(observers[name], id), false);
       await sources[name].transaction(body);
     }
-    const joinLater = (handle) => commit(handle).then(() => sources.shop.transaction(() => {}));
-    await assert.rejects(sources.ledger.transaction(joinLater), /has ended/);
+    const joinLater = (handle) => ddl(handle).then(() => client.join(handle, sources.ledger, () => {}));
+    await assert.rejects(sources.shop.transaction(joinLater), /has ended/);
+    const { ledger } = sources;
+    for (const commit of ["COMMIT", "COMMIT; BEGIN"])
+      await assert.rejects(ledger.transaction((handle) => save(handle, id).then(() => sql(handle, commit))), /not allowed/);
+    const runner = ledger.createQueryRunner?.();
+    const handle = runner ? await runner.startTransaction().then(() => runner.manager) : await ledger.transaction();
+    await sql(handle, `BEGIN; INSERT INTO note VALUES ('${id}'); COMMIT`);
+    await (runner ? runner.commitTransaction().then(() => runner.release()) : handle.commit());
     await assertIn(id, NAMES);
   },
 );
@@ -278,13 +280,14 @@ testWith(["sequelize"], "a CLS namespace supplies the transaction", async ({ led
     get: (key) => storage.getStore()?.get(key),
     set: (key, value) => storage.getStore().set(key, value),
   });
-  const body = () =>
-    shop.transaction(() => shop.models.note.create({ id })).then(() => ledger.models.note.create({ id }));
-  await ledger.transaction(() => body().then(() => assertIn(id, []))).finally(() => delete Sequelize._cls);
+  const body = (outer) =>
+    db.join(outer, shop, () => shop.models.note.create({ id })).then(() => ledger.models.note.create({ id }));
+  await ledger.transaction((outer) => body(outer).then(() => assertIn(id, []))).finally(() => delete Sequelize._cls);
   await assertIn(id, ["ledger", "shop"]);
 });
 
 testWith(["pools"], "a callback of a connection that a block opened is not inside that block", async (sources, id) => {
+  await db.atomic(sources, () => {}); // The package now knows the pools, which have no connections yet.
   let first, proceed;
   await new Promise((opened) => {
     first = db.atomic({ shop: sources.shop }, async ({ shop }) => {
@@ -322,5 +325,4 @@ testWith(["pools"], "generators and unsuitable arguments of adopt() are refused"
     /generator/,
   );
   assert.throws(() => client.adopt(sources), /must be a TypeORM/);
-  assert.throws(() => db.adopt(sources), /onePhase/);
 });

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { after, afterEach, test } from "node:test";
 
-import { Aborted, Client, Mixed, Unknown, text } from "assent-client";
+import { Aborted, Client, Mixed, Unknown, outside, text } from "assent-client";
 import knex from "knex";
 import mysql from "mysql2";
 import pg from "pg";
@@ -12,6 +12,7 @@ import { KINDS, NAMES, PATIENT_MS, close, db, insert, intercept, keepNoNames, op
 import { settings, sql, writeEverywhere } from "./harness.mjs";
 
 const observers = await open("pools");
+const observe = (name, statement) => outside(() => sql(observers[name], statement));
 const failure = new Error("injected");
 const patient = { withinMs: PATIENT_MS };
 const isCommit = (step) => step.startsWith("PUT ");
@@ -149,21 +150,18 @@ testWith(["pools", "knex"], "a connection that is lost after any step is discard
 });
 
 testWith(KINDS, "a swallowed PostgreSQL error aborts", (sources) =>
-  assertFails(sources, ({ ledger }, txn, id) => insert(ledger, id).catch(() => {}), {
-    name: "Aborted",
-    message: /ledger could not prepare.*a statement failed/,
-  }),
+  assertFails(sources, ({ ledger }, txn, id) => insert(ledger, id).catch(() => {}), { code: "23505" }),
 );
 
 testWith(["pools"], "a failed prepare rolls back the branches that were prepared", async (sources) => {
   await sql(sources.ledger, "CREATE TABLE IF NOT EXISTS deferred (n int UNIQUE INITIALLY DEFERRED)");
   const violate = ({ ledger }) => sql(ledger, "INSERT INTO deferred VALUES (1), (1)");
-  await assertFails(sources, violate, { name: "Aborted", reason: "SQL_FAILED", sqlstate: "23505" });
+  await assertFails(sources, violate, { code: "23505" });
 });
 
 testWith(["clients"], "connections without autocommit can commit and roll back", async (sources) => {
   for (const name of ["shop", "depot"]) await sql(sources[name], "SET autocommit = 0");
-  await assertFails(sources, ({ ledger }) => sql(ledger, "SELECT 1 / 0").catch(() => {}), Aborted);
+  await assertFails(sources, ({ ledger }) => sql(ledger, "SELECT 1 / 0").catch(() => {}), { code: "22012" });
   assert.deepEqual(await sql(sources.shop, "SELECT @@autocommit AS a"), [{ a: 0 }]);
 });
 
@@ -189,7 +187,7 @@ for (const name of ["shop", "depot"]) {
       await rival.query("ROLLBACK");
       await insert(connections[name], id).catch(() => {});
     };
-    await assertFails(sources, deadlock, Aborted).finally(() => rival.end());
+    await assertFails(sources, deadlock, { errno: 1399 }).finally(() => rival.end());
   });
 }
 
@@ -205,12 +203,12 @@ testWith(["pools"], "the block cannot release its connection", (sources) =>
   assertFails(sources, ({ ledger }) => ledger.release(), refused(/release/)),
 );
 
-testWith(["clients"], "a COMMIT that bypasses the block's connection is reported as mixed", async (sources) => {
+testWith(["clients"], "a COMMIT that bypasses the package is reported as mixed", async (sources) => {
   for (const [statement, throws] of [["COMMIT", false], ["COMMIT; BEGIN", false], ["COMMIT", true]]) {
     const id = randomUUID();
     const block = async (connections, txn) => {
       await writeEverywhere(id)(connections, txn);
-      await sources.ledger.query(statement);
+      await pg.Client.prototype.query.call(sources.ledger, statement);
       if (throws) throw failure;
     };
     await assert.rejects(db.atomic(sources, block, patient), { name: "Mixed", reason: "BRANCH_ENDED" });
@@ -271,7 +269,7 @@ testWith(["pools", "knex"], "a session that the server ends during the block abo
       name === "ledger" ? ["pg_backend_pid()", "SELECT pg_terminate_backend(?, 60000)"] : ["connection_id()", "KILL ?"];
     const endSession = async (connections) => {
       const [{ id }] = await sql(connections[name], `SELECT ${identify} AS id`);
-      await sql(observers[name], end.replace("?", id));
+      await observe(name, end.replace("?", id));
       await pause();
     };
     await assertFails(sources, endSession, Aborted);
@@ -297,30 +295,23 @@ testWith(["pools"], "a signal ends a block that never returns", (sources) => {
 });
 
 testWith(KINDS, "an inner block of another client is refused", (sources) =>
-  assertFails(sources, () => new Client(process.env.GATEWAY).atomic(sources, assert.fail).catch(() => {}), refused(/nested/)),
+  assertFails(sources, (_, join) => new Client(process.env.GATEWAY).atomic(sources, assert.fail, { join }).catch(() => {}), refused(/nested/)),
 );
 
-testWith(["pools"], "an independent inner block commits, and warns unless it has asked for that", async (sources) => {
-  const [others, ids, warnings] = [await open("pools"), [randomUUID(), randomUUID()], []];
-  const strict = new Client(process.env.GATEWAY, { timeoutMs: PATIENT_MS, strict: true });
-  const hear = ({ code }) => warnings.push(code);
-  process.on("warning", hear);
-  await assert.rejects(strict.atomic(sources, async () => {
+testWith(["pools"], "an inner block commits alone only if it has asked for that", async (sources) => {
+  const [others, ids] = [await open("pools"), [randomUUID(), randomUUID()]];
+  await assertFails(sources, async () => {
     await db.atomic(others, writeEverywhere(ids[0]), { ...patient, join: false });
-    warnings.push("asked");
-    await strict.atomic(others, writeEverywhere(ids[1]), patient);
-    throw new RangeError();
-  }), RangeError);
-  process.off("warning", hear);
-  await close(others);
+    await outside(() => db.atomic(others, writeEverywhere(ids[1]), patient));
+    await db.atomic(others, assert.fail).catch(() => {});
+  }, refused(/option join.*outside\(\)/)).finally(() => close(others));
   for (const id of ids) await assertCommitted(id);
-  assert.deepEqual(warnings.filter((code) => code !== "ASSENT_OUTSIDE_BLOCK"), ["asked", "ASSENT_INNER_COMMIT"]);
 });
 
 testWith(KINDS, "a repeated connection or the wrong kind of server is refused", async ({ ledger, shop }) => {
   await assert.rejects(db.atomic({ shop, depot: shop }, assert.fail), refused(/same connection/));
-  await assert.rejects(db.atomic({ shop: ledger }, assert.fail), refused(/shop is not a PostgreSQL/));
-  await assert.rejects(db.atomic({ ledger: shop }, assert.fail), refused(/ledger is not a MariaDB/));
+  await assert.rejects(db.atomic({ shop: ledger }, () => {}), refused(/shop is not a PostgreSQL/));
+  await assert.rejects(db.atomic({ ledger: shop }, () => {}), refused(/ledger is not a MariaDB/));
 });
 
 testWith(["pools"], "connections to each other's servers commit nothing", async ({ ledger, shop, depot }) => {
@@ -338,7 +329,7 @@ testWith(["pools"], "invalid arguments are rejected before the block runs", asyn
   }
   await assert.rejects(db.atomic({ ledger }), TypeError);
   await assert.rejects(db.atomic({ ledger: knex({ client: "sqlite3", useNullAsDefault: true }) }, assert.fail), TypeError);
-  await assert.rejects(db.atomic({ nowhere: ledger }, assert.fail), { name: "Refused", message: /nowhere/ });
+  await assert.rejects(db.atomic({ nowhere: ledger }, () => {}), { name: "Refused", message: /nowhere/ });
 });
 
 testWith(["clients"], "two blocks cannot share a connection", async (sources) => {
@@ -354,7 +345,7 @@ testWith(["clients"], "two blocks cannot share a connection", async (sources) =>
 testWith(["pools", "knex"], "concurrent blocks that name the pools in any order commit", async (sources) => {
   const reversed = Object.fromEntries(Object.entries(sources).reverse());
   const blocks = Array.from({ length: 10 }, (_, n) =>
-    db.atomic(n % 2 ? sources : reversed, writeEverywhere(randomUUID()), patient),
+    db.retry(n % 2 ? sources : reversed, writeEverywhere(randomUUID()), patient),
   );
   for (const id of await Promise.all(blocks)) await assertCommitted(id);
 });
@@ -386,7 +377,7 @@ testWith(["pools"], "the isolation level applies to every database", async (sour
     for (const [name, connection] of Object.entries(others)) {
       const read = async () => (await sql(connection, "SELECT balance FROM account WHERE name = 'alice'"))[0].balance;
       const before = await read();
-      await sql(observers[name], "UPDATE account SET balance = balance + 1 WHERE name = 'alice'");
+      await observe(name, "UPDATE account SET balance = balance + 1 WHERE name = 'alice'");
       assert.equal(await read(), before + 1);
     }
   };
@@ -406,7 +397,7 @@ testWith(["pools"], "an id that commits during the block is not reported as its 
   const id = randomUUID();
   const block = async (connections, txn) => {
     await writeEverywhere(id)(connections, txn);
-    await db.txn().put("dc1/other", "").commit(id);
+    await outside(() => db.txn().put("dc1/other", "").commit(id));
   };
   await assert.rejects(db.atomic(sources, block, { id, withinMs: 500 }), { name: "Refused", reason: "ID_REUSED" });
   await untilNothingIsPrepared();
@@ -461,7 +452,7 @@ testWith(["pools"], "a gateway that is unreachable before the commit gives Refus
   intercept(() => Promise.reject(failure));
   const hurried = new Client(process.env.GATEWAY, { timeoutMs: 100 });
   const [{ ledger, shop }, refusal] = [sources, { name: "Refused", reason: "CONNECTION" }];
-  await assert.rejects(hurried.atomic({ ledger }, assert.fail), refusal);
+  await assert.rejects(hurried.atomic({ ledger }, assert.fail, { id: randomUUID() }), refusal);
   await assert.rejects(hurried.atomic({ ledger, shop }, writeEverywhere(randomUUID())), refusal);
   await assert.rejects(hurried.atomic(sources, writeEverywhere(randomUUID())), refusal);
 });
@@ -475,7 +466,7 @@ test("TLS and authentication failures are refused without a retry", async () => 
       () => client.txn().put("dc1/k", "").commit(),
       () => client.get("dc1/k"),
       () => client.watch({ key: "dc1/k" }),
-      () => client.atomic({ ledger: observers.ledger }, assert.fail),
+      () => client.atomic({ ledger: observers.ledger }, (_, txn) => void txn.put("dc1/k", "")),
     ];
     for (const call of calls) {
       let requests = 0;

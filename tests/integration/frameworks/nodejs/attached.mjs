@@ -5,17 +5,15 @@ import { randomUUID } from "node:crypto";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { Aborted, Client, ambient, attach } from "assent-client";
+import { Client, ambient, attach, outside } from "assent-client";
 
-import { PATIENT_MS, anotherCopy, db, lockBob, newClient, nextWarning, plantConflicts, settings } from "./harness.mjs";
+import { PATIENT_MS, anotherCopy, db, lockBob, newClient, plantConflicts, settings } from "./harness.mjs";
 import { LIBRARIES, openLibrary, poolOf } from "./libraries.mjs";
 
 const own = new Error("the application's own error");
 const inOtherRequest = AsyncResource.bind((work) => Promise.resolve(work()));
 const ignore = (work) => Promise.resolve().then(work).catch(() => {});
 const says = (pattern) => (error) => pattern.test(`${error} ${error.cause}`);
-const strict = new Client(process.env.GATEWAY, { timeoutMs: PATIENT_MS, strict: true });
-const quick = new Client(process.env.GATEWAY, { timeoutMs: PATIENT_MS, onePhase: true });
 const raise = () => Promise.reject(own);
 
 /** Runs the test for each library and database that `only` matches. The pools have one connection by default. */
@@ -65,29 +63,25 @@ each("transactions nest further", async ({ block, add, transaction, stored }) =>
 }, { only: /prisma|drizzle/ });
 
 each("a rollback drops the hooks of its transaction, and no others", async (t) => {
-  for (const client of [db, strict]) {
-    const heard = [];
-    await t.block(async (handle, txn) => {
-      const hook = (name) => txn.afterCommit(() => heard.push(name));
-      const failing = (outer, work) => assert.rejects(t.transaction(outer, (tx) => work(tx).then(raise)), own);
-      const nests = t.kind !== "kysely";
-      let begin;
-      const beside = new Promise((resolve) => (begin = resolve)).then(() => hook("beside"));
-      await failing(t.derive(handle), async (tx) => {
-        await t.find(tx, "bob").then(begin).then(() => beside);
-        hook("undone");
-        if (nests) await t.transaction(tx, async () => hook("inside the undone one"));
-      });
-      if (!nests) await t.reserve(handle, (connection) => failing(connection, async () => hook("reserved")));
-      await t.transaction(handle, async (tx) => {
-        if (nests) await failing(tx, async () => hook("nested"));
-        hook("kept");
-      });
-    }, {}, client);
-    assert.deepEqual(heard, ["beside", "kept"]);
-    // A strict client stops following the context after the first blocks of an instance.
-    if (client === db) for (let n = 0; n < 100; n++) await t.block(() => {}, {}, quick);
-  }
+  const heard = [];
+  await t.block(async (handle, txn) => {
+    const hook = (name) => txn.afterCommit(() => heard.push(name));
+    const failing = (outer, work) => assert.rejects(t.transaction(outer, (tx) => work(tx).then(raise)), own);
+    const nests = t.kind !== "kysely";
+    let begin;
+    const beside = new Promise((resolve) => (begin = resolve)).then(() => hook("beside"));
+    await failing(t.derive(handle), async (tx) => {
+      await t.find(tx, "bob").then(begin).then(() => beside);
+      hook("undone");
+      if (nests) await t.transaction(tx, async () => hook("inside the undone one"));
+    });
+    if (!nests) await t.reserve(handle, (connection) => failing(connection, async () => hook("reserved")));
+    await t.transaction(handle, async (tx) => {
+      if (nests) await failing(tx, async () => hook("nested"));
+      hook("kept");
+    });
+  });
+  assert.deepEqual(heard, ["beside", "kept"]);
 }, { only: /ledger/ });
 
 each("concurrent transactions take turns (typeorm#11404, objection.js#838)", async (t) => {
@@ -288,12 +282,10 @@ each("an extension's own transaction is a part of the operation's", async ({ blo
   await stored(1, 2, 3);
 }, { only: /prisma/, extend: extendCreate(inOwnCallback) });
 
-each("extensions work after a strict client has stopped watching", async ({ block, add, transaction, stored }) => {
-  const client = new Client(process.env.GATEWAY, { timeoutMs: PATIENT_MS / 2, strict: true, onePhase: true });
-  for (let n = 0; n < 100; n++) await block(() => {}, {}, client);
+each("an extension that the block adds works in an inner transaction", async ({ block, add, transaction, stored }) => {
   const extension = (handle) => extendCreate(inOwnTransaction)(handle);
-  await block((handle) => transaction(extension(handle), (tx) => add(tx, 0)), {}, client);
-  await block((handle) => transaction(handle, (tx) => tx.$transaction([add(tx, 1)])), {}, client);
+  await block((handle) => transaction(extension(handle), (tx) => add(tx, 0)));
+  await block((handle) => transaction(handle, (tx) => tx.$transaction([add(tx, 1)])));
   await stored(0, 1);
 }, { only: /prisma ledger/ });
 
@@ -311,11 +303,9 @@ each("an extension's client never joins a later block", async ({ block, add, fin
 }, { only: /prisma ledger/, extend: (client) => (extended = client) });
 
 each("a list that is older than the block runs in it", async ({ block, root, add, stored }) => {
-  for (const client of [db, strict]) {
-    const [good, bad] = [[add(root, 0), add(root, 1)], [add(root, 2), add(root, 2)]];
-    await assert.rejects(block((handle) => handle.$transaction(good).then(raise), {}, client), own);
-    await block((handle) => assert.rejects(handle.$transaction(bad), { code: "P2002" }), {}, client);
-  }
+  const [good, bad] = [[add(root, 0), add(root, 1)], [add(root, 2), add(root, 2)]];
+  await assert.rejects(block((handle) => handle.$transaction(good).then(raise)), own);
+  await block((handle) => assert.rejects(handle.$transaction(bad), { code: "P2002" }));
   await stored();
   const list = [add(root, 0), add(root, 1)];
   await block((handle) => handle.$transaction(list));
@@ -406,19 +396,28 @@ each("an instance that the block has not named reads, but cannot write", async (
   await t.stored(1);
 });
 
-each("a strict block warns of a query that runs separately", async ({ block, root, add, stored }) => {
-  const warning = nextWarning();
-  await assert.rejects(block(() => add(root, 0).then(raise), {}, strict), own);
-  assert.match((await warning).message, /would run outside the block.*strict/);
+each("a query in outside() runs separately", async ({ block, root, lazy, ids, stored }) => {
+  await assert.rejects(block(() => outside(() => lazy(root, ids[0])).then(raise)), own);
   await stored(0);
 }, { poolSize: 2 });
 
-each("a block warns of a library that was not attached", async ({ name, root, builder, add }) => {
-  const [pool, warning] = [poolOf.get(root), nextWarning()];
-  const plain = (await builder(true))(pool);
-  await db.atomic({ [name]: pool }, () => add(plain, 0));
-  assert.match((await warning).message, /commits separately.*attach\(\)/);
+each("a library that was not attached is refused", async ({ name, root, builder, add, stored }) => {
+  const plain = (await builder(true))(poolOf.get(root));
+  await assert.rejects(db.atomic({ [name]: poolOf.get(root) }, () => ignore(() => add(plain, 0))), /attach\(\)/);
+  await stored();
 }, { only: /ledger/, poolSize: 2 });
+
+each("a rollback drops the operations of its transaction, and fails the block for concurrent ones", async (t) => {
+  const key = (n) => `dc1/step/${t.ids[n]}`;
+  const failing = (handle, work) => assert.rejects(t.transaction(handle, (tx) => t.add(tx, 1).then(work).then(raise)), own);
+  await t.block(async (handle, txn) => {
+    await t.transaction(handle, (tx) => t.add(tx, 0).then(() => txn.put(key(0), "")));
+    await failing(handle, () => txn.put(key(1), ""));
+  });
+  await assert.rejects(t.block((handle, txn) => failing(handle, () => inOtherRequest(() => txn.put(key(2), "")))), /concurrent/);
+  assert.deepEqual(await Promise.all([0, 1, 2].map((n) => db.get(key(n)).then(Boolean))), [true, false, false]);
+  await t.stored(0);
+});
 
 const variableOf = (name) =>
   name === "ledger"
@@ -498,8 +497,6 @@ each("retry code recognizes a serialization failure", async ({ block, create, tr
     await assert.rejects(block((handle) => create(handle, `${ids[0]}?`), {}, client), isRetried);
     await assert.rejects(block((handle, txn) => create(handle, `${txn.id}?`), {}, client), isRetried);
   }
-  const isAborted = (error) => error instanceof Aborted && error.sqlstate === "40001" && error.reason === "SQL_FAILED";
-  await assert.rejects(block((handle) => create(handle, `${ids[0]}?`)), isAborted);
   await remove();
 }, { only: /ledger/ });
 
@@ -550,7 +547,7 @@ each("a cancelled block does not wait for its cursor", async ({ block, root, add
 each("an ambient instance follows the block that calls it", async (t) => {
   const injected = ambient(t.derive(t.root));
   const work = (n) => () => t.add(injected, n).then(() => t.transaction(injected, (tx) => t.add(tx, n + 1)));
-  for (const client of [db, strict]) await assert.rejects(t.block(() => work(0)().then(raise), {}, client), own);
+  await assert.rejects(t.block(() => work(0)().then(raise)), own);
   let resume, late;
   const resumed = new Promise((resolve) => (resume = resolve));
   await assert.rejects(t.block(() => ((late = resumed.then(work(0))), raise())), own);

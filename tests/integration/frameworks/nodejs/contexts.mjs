@@ -1,11 +1,9 @@
 // Tests of which transaction or snapshot a piece of code belongs to.
 import assert from "node:assert/strict";
-import { AsyncResource } from "node:async_hooks";
 import { randomUUID } from "node:crypto";
 import { after, mock, test } from "node:test";
 
-import { Client } from "assent-client";
-import { Sequelize } from "sequelize";
+import { Client, outside } from "assent-client";
 
 import { NAMES, PATIENT_MS, close, open, sql, withNamespace } from "./harness.mjs";
 
@@ -21,89 +19,72 @@ const inTimer = (work) => new Promise((resolve) => setTimeout(() => resolve(work
 
 async function placesOf(id) {
   const places = [];
-  for (const name of NAMES) if ((await sql(observers[name], find(id))).length > 0) places.push(name);
+  for (const name of NAMES) if ((await outside(() => sql(observers[name], find(id)))).length > 0) places.push(name);
   return places;
 }
 
-function testWith(kinds, name, body, options = {}) {
+function testWith(kinds, name, body) {
   for (const kind of kinds) {
     test(`${kind}: ${name}`, { timeout: PATIENT_MS }, async () => {
       const sources = await open(kind, () => ({ poolSize: 3 }));
-      const db = new Client(process.env.GATEWAY, { timeoutMs: PATIENT_MS, onePhase: true, ...options });
+      const db = new Client(process.env.GATEWAY, { timeoutMs: PATIENT_MS });
       if (ORMS.includes(kind)) db.adopt(sources);
       await body(sources, randomUUID(), db).finally(() => close(sources));
     });
   }
 }
 
-testWith(ORMS, "a context that a library restores is honoured", async ({ ledger, shop }, id) => {
-  const transfer = ledger.transaction(async () => {
-    await inTimer(AsyncResource.bind(() => shop.transaction((handle) => save(handle, id))));
-    throw failure;
-  });
-  await assert.rejects(transfer, failure);
-  assert.deepEqual(await placesOf(id), []);
-});
-
-testWith(ORMS, "a database that joins again commits before the enclosing ones", async (sources, id, db) => {
+testWith(ORMS, "the databases commit in the reverse order of their first writes", async (sources, id, db) => {
   const { ledger, shop, depot } = sources;
   const nodeOf = (branch) => branch.split("-")[2];
   const fetch = mock.method(globalThis, "fetch");
   const work = async (outer) => {
-    await depot.transaction((handle) => save(handle, id));
-    await shop.transaction((handle) => depot.transaction(async () => {}).then(() => save(handle, id)));
+    await db.join(outer, shop, (handle) => db.join(handle, depot, (inner) => save(inner, id)).then(() => save(handle, id)));
     await save(outer, id);
   };
   await ledger.transaction(work).finally(() => fetch.mock.restore());
   const { body } = fetch.mock.calls.map((call) => call.arguments[1]).find(({ method }) => method === "PUT");
-  const wanted = await Promise.all(NAMES.map(async (name) => (await db.newBranch(name)).branch));
+  const wanted = await Promise.all(NAMES.toReversed().map(async (name) => (await db.newBranch(name)).branch));
   assert.deepEqual(JSON.parse(body).ops.map(({ name }) => nodeOf(name)), wanted.map(nodeOf));
 });
 
-testWith(["sequelize"], "timers, ticks and microtasks carry no context", async ({ ledger, shop }, id) => {
-  const schedulers = [setTimeout, setImmediate, process.nextTick, queueMicrotask];
-  const transfer = ledger.transaction(async () => {
-    for (const [n, schedule] of schedulers.entries()) {
-      await new Promise((resolve) => schedule(() => resolve(shop.transaction((handle) => save(handle, id + n)))));
-    }
-    throw failure;
-  });
-  await assert.rejects(transfer, failure);
-  for (const n of schedulers.keys()) assert.deepEqual(await placesOf(id + n), ["shop"]);
+testWith(["sequelize"], "an inner transaction is also refused in a timer, a tick or a microtask", async ({ ledger, shop }, id) => {
+  for (const schedule of [setTimeout, setImmediate, process.nextTick, queueMicrotask]) {
+    const inner = () => new Promise((resolve) => schedule(() => resolve(shop.transaction((handle) => save(handle, id)))));
+    await assert.rejects(ledger.transaction(() => inner().catch(() => {})), /join\(\).*outside\(\)/);
+  }
+  assert.deepEqual(await placesOf(id), []);
 });
 
-for (const strict of [false, true]) {
-  const body = async ({ ledger, shop, depot }, id, db) => {
-    const work = (outer) =>
-      inTimer(() =>
-        db.join(outer, shop, async (inner) => {
-          await save(inner, id);
-          for (const source of [depot, ledger]) await db.join(inner, source, (handle) => save(handle, id));
-          assert.deepEqual(await placesOf(id), []);
-        }),
-      );
-    await assert.rejects(
-      ledger.transaction((outer) => work(outer).then(() => Promise.reject(failure))),
-      failure,
+testWith(ORMS, "join() also works in a timer", async ({ ledger, shop, depot }, id, db) => {
+  const work = (outer) =>
+    inTimer(() =>
+      db.join(outer, shop, async (inner) => {
+        await save(inner, id);
+        for (const source of [depot, ledger]) await db.join(inner, source, (handle) => save(handle, id));
+        assert.deepEqual(await placesOf(id), []);
+      }),
     );
+  await assert.rejects(
+    ledger.transaction((outer) => work(outer).then(() => Promise.reject(failure))),
+    failure,
+  );
+  await assert.rejects(
+    db.atomic({ ledger }, (_, txn) => work(txn).then(() => Promise.reject(failure))),
+    failure,
+  );
+  for (const source of [ledger, shop]) {
+    const failing = (outer) => db.join(outer, source, (handle) => save(handle, id).then(() => Promise.reject(failure)));
     await assert.rejects(
-      db.atomic({ ledger }, (_, txn) => work(txn).then(() => Promise.reject(failure))),
-      failure,
+      ledger.transaction((outer) => failing(outer).catch(() => {})),
+      { name: "Aborted", cause: failure },
     );
-    for (const source of [ledger, shop]) {
-      const failing = (outer) => db.join(outer, source, (handle) => save(handle, id).then(() => Promise.reject(failure)));
-      await assert.rejects(
-        ledger.transaction((outer) => failing(outer).catch(() => {})),
-        { name: "Aborted", cause: failure },
-      );
-    }
-    const ended = await ledger.transaction((outer) => work(outer).then(() => outer));
-    assert.deepEqual(await placesOf(id), NAMES);
-    await assert.rejects(work(ended), /has ended/);
-    await assert.rejects(work({}), /join\(\) needs/);
-  };
-  testWith(ORMS, `join() needs no context if strict is ${strict}`, body, { strict });
-}
+  }
+  const ended = await ledger.transaction((outer) => work(outer).then(() => outer));
+  assert.deepEqual(await placesOf(id), NAMES);
+  await assert.rejects(work(ended), /has ended/);
+  await assert.rejects(work({}), /join\(\) needs/);
+});
 
 testWith(ORMS, "a savepoint that cannot undo a join fails the transaction", async ({ ledger, shop }, id, db) => {
   const run = (other, body) =>
@@ -138,39 +119,35 @@ testWith(ORMS, "join() works with a transaction that has no callback", async ({ 
   }
 });
 
-testWith(
-  ORMS,
-  "nothing joins a strict client's transaction implicitly",
-  async ({ ledger, shop }, id, db) => {
-    const work = (name) => shop.transaction((inner) => save(inner, name)).then(() => Promise.reject(failure));
-    await assert.rejects(ledger.transaction(() => work(id)), failure);
-    await assert.rejects(db.atomic({ ledger, shop }, () => work(`${id}-2`)), failure);
-    assert.deepEqual([await placesOf(id), await placesOf(`${id}-2`)], [["shop"], ["shop"]]);
-  },
-  { strict: true },
-);
+testWith(ORMS, "an inner transaction commits alone only in outside()", async ({ ledger, shop }, id, db) => {
+  const work = () => shop.transaction((inner) => save(inner, id));
+  const unmanaged = () => shop.createQueryRunner?.().startTransaction() ?? shop.transaction();
+  for (const inner of [work, unmanaged]) {
+    await assert.rejects(ledger.transaction(() => inner().catch(() => {})), /outside\(\)/);
+    await assert.rejects(db.atomic({ ledger, shop }, () => inner().catch(() => {})), /outside\(\)/);
+  }
+  await assert.rejects(ledger.transaction(() => outside(work).then(() => Promise.reject(failure))), failure);
+  assert.deepEqual(await placesOf(id), ["shop"]);
+});
 
-for (const strict of [false, true]) {
-  const body = async ({ ledger, shop, depot }, id, db) => {
-    const read = (source) => (source.raw ? source.raw(find(id)) : source.query(`/* */ (${find(id)})`));
-    let late, end;
-    await db.snapshot({ ledger, shop }, async (connections) => {
-      for (const [name, source] of Object.entries({ ledger, shop })) {
-        await source.transaction((handle) => save(handle, id));
-        assert.deepEqual(await sql(connections[name], find(id)), []);
-        await assert.rejects(read(source), /would not see the snapshot/);
-        await assert.rejects(inTimer(() => read(source).then()), /would not see the snapshot/);
-        await assert.rejects(source.transaction((handle) => sql(handle, find(id))), /would not see the snapshot/);
-        assert.equal((await db.atomic({ [name]: source }, (own) => sql(own[name], find(id)))).length, 1);
-      }
-      await read(depot);
-      late = new Promise((resolve) => (end = resolve)).then(() => read(shop));
-    });
-    end();
-    await late;
-  };
-  testWith([...ORMS, "knex"], `a snapshot refuses other reads if strict is ${strict}`, body, { strict });
-}
+testWith([...ORMS, "knex"], "a snapshot refuses other reads", async ({ ledger, shop, depot }, id, db) => {
+  const read = (source) => (source.raw ? source.raw(find(id)) : source.query(`/* */ (${find(id)})`));
+  let late, end;
+  await db.snapshot({ ledger, shop }, async (connections) => {
+    for (const [name, source] of Object.entries({ ledger, shop })) {
+      await source.transaction((handle) => save(handle, id));
+      assert.deepEqual(await sql(connections[name], find(id)), []);
+      await assert.rejects(read(source), /would not see the snapshot/);
+      await assert.rejects(inTimer(() => read(source).then()), /would not see the snapshot/);
+      await assert.rejects(source.transaction((handle) => sql(handle, find(id))), /would not see the snapshot/);
+      assert.equal((await db.atomic({ [name]: source }, (own) => sql(own[name], find(id)))).length, 1);
+    }
+    await read(depot);
+    late = new Promise((resolve) => (end = resolve)).then(() => read(shop));
+  });
+  end();
+  await late;
+});
 
 testWith(["sequelize"], "CLS supplies each instance's transaction of a block", ({ ledger, shop }, id, db) =>
   withNamespace(async () => {
@@ -179,6 +156,7 @@ testWith(["sequelize"], "CLS supplies each instance's transaction of a block", (
       await ledger.models.note.create({ id: name });
       await shop.models.note.findOrCreate({ where: { id: name } });
       await strangers.depot.models.note.findOrCreate({ where: { id: name } });
+      await outside(() => shop.models.note.create({ id: `${name}-audit` }));
     };
     try {
       await assert.rejects(db.atomic({ ledger, shop }, () => work(id).then(() => Promise.reject(failure))), failure);
@@ -187,6 +165,7 @@ testWith(["sequelize"], "CLS supplies each instance's transaction of a block", (
       await close(strangers);
     }
     assert.deepEqual([await placesOf(id), await placesOf(`${id}-2`)], [["depot"], NAMES]);
+    assert.deepEqual(await placesOf(`${id}-audit`), ["shop"]);
     await db.snapshot({ ledger, shop }, async () => {
       await save(observers.ledger, id);
       await save(observers.shop, id);
@@ -195,19 +174,13 @@ testWith(["sequelize"], "CLS supplies each instance's transaction of a block", (
   }),
 );
 
-testWith(["sequelize"], "CLS supplies no transaction to an inner hook after the commit", ({ ledger, shop }, id) =>
+testWith(["sequelize"], "CLS supplies no transaction to an inner hook after the commit", ({ ledger, shop }, id, db) =>
   withNamespace(async () => {
     const inner = (transaction) => transaction.afterCommit(() => shop.models.note.create({ id }));
-    await ledger.transaction(() => shop.transaction(inner));
+    await ledger.transaction((outer) => db.join(outer, shop, inner));
     assert.deepEqual(await placesOf(id), ["shop"]);
   }),
 );
-
-testWith(["sequelize"], "a later inner transaction cannot ask to defer constraints", async ({ ledger, shop }) => {
-  const deferred = () => ledger.transaction({ deferrable: Sequelize.Deferrable.SET_DEFERRED }, () => {});
-  await shop.transaction(() => deferred().then(deferred));
-  await assert.rejects(shop.transaction(() => ledger.transaction(() => {}).then(deferred)), /option deferrable/);
-});
 
 const SETTINGS =
   "SELECT current_setting('search_path') AS path, current_user AS role, current_setting('TimeZone') AS zone, " +
@@ -233,58 +206,48 @@ testWith(ORMS, "a local setting ends with its inner transaction", async ({ ledge
     }),
     await inner((handle) => Promise.all([sql(handle, SETTINGS), sql(handle, SETTINGS), sql(handle, "RESET my.tenant")])),
   ];
-  const implicit = (work) => ledger.transaction(work);
+  const alone = (work) => ledger.transaction(work);
   for (const statements of FIRST_TRANSACTIONS) {
-    const separate = await observe(implicit, statements);
-    assert.deepEqual(await shop.transaction(() => observe(implicit, statements)), separate);
+    const separate = await observe(alone, statements);
     assert.deepEqual(await shop.transaction((outer) => observe((work) => db.join(outer, ledger, work), statements)), separate);
   }
-  await db.atomic({ ledger, shop }, async (connections) => {
+  await db.atomic({ ledger, shop }, async (connections, txn) => {
     await sql(connections.ledger, "SET LOCAL my.tenant = 'block'");
-    await implicit((handle) => sql(handle, "SET LOCAL my.tenant = 'inner'"));
+    await db.join(txn, ledger, (handle) => sql(handle, "SET LOCAL my.tenant = 'inner'"));
     assert.equal((await sql(connections.ledger, SETTINGS))[0].tenant, "block");
   });
 });
 
-testWith(ORMS, "a local setting that would reach another inner transaction is refused", async ({ ledger, shop }, id) => {
-  const inner = (statement) => ledger.transaction((handle) => sql(handle, statement).then(() => save(handle, id)));
-  const unknown = () => inner("SELECT set_config('my.' || 'tenant', 'north', true)");
-  const later = () => ledger.transaction((handle) => sql(handle, "SELECT 1")).catch(() => {});
-  await assert.rejects(shop.transaction(() => unknown().then(later)), /cannot restore/);
-  await assert.rejects(shop.transaction(() => Promise.all([inner("SET LOCAL my.tenant = 'a'"), later()])), /one after/);
+testWith(ORMS, "a local setting that would reach another inner transaction is refused", async ({ ledger, shop }, id, db) => {
+  const inner = (outer, statement) => db.join(outer, ledger, (handle) => sql(handle, statement).then(() => save(handle, id)));
+  const unknown = (outer) => inner(outer, "SELECT set_config('my.' || 'tenant', 'north', true)");
+  const later = (outer) => db.join(outer, ledger, (handle) => sql(handle, "SELECT 1")).catch(() => {});
+  await assert.rejects(shop.transaction((outer) => unknown(outer).then(() => later(outer))), /cannot restore/);
+  const together = (outer) => Promise.all([inner(outer, "SET LOCAL my.tenant = 'a'"), later(outer)]);
+  await assert.rejects(shop.transaction(together), /one after/);
   assert.deepEqual(await placesOf(id), []);
   await shop.transaction(unknown);
   assert.deepEqual(await placesOf(id), ["ledger"]);
 });
 
-testWith(ORMS, "concurrent inner transactions can make the same local settings", async ({ ledger, shop }) => {
+testWith(ORMS, "concurrent inner transactions can make the same local settings", async ({ ledger, shop }, _, db) => {
   const tenantOf = async (handle) => (await sql(handle, SETTINGS))[0].tenant;
-  const inner = (value) =>
-    ledger.transaction(async (handle) => {
+  const inner = (outer) => (value) =>
+    db.join(outer, ledger, async (handle) => {
       await sql(handle, "SET LOCAL lock_timeout = '9s'");
       await sql(handle, `SELECT set_config('my.tenant', ${value}, true)`);
       return tenantOf(handle);
     });
   const run = (...values) =>
-    shop.transaction(async () => [...(await Promise.all(values.map(inner))), await ledger.transaction(tenantOf)]);
+    shop.transaction(async (outer) => [...(await Promise.all(values.map(inner(outer)))), await db.join(outer, ledger, tenantOf)]);
   assert.deepEqual(await run("'a'", "'a'"), ["a", "a", ""]);
   await assert.rejects(run("'a'", "'A'"), /one after/);
   await assert.rejects(run("random()::text", "random()::text"), /one after/);
 });
 
-testWith(["typeorm"], "an unknown copy of typeorm-transactional joins only explicitly", async ({ ledger, shop }, id, db) => {
-  shop["@transactional/data-source"] = "shop"; // The library's addTransactionalDataSource() leaves this mark.
-  const work = (name) => shop.transaction((inner) => save(inner, name));
-  await assert.rejects(ledger.transaction(() => work(id).catch(() => {})), /typeorm-transactional/);
-  assert.deepEqual(await placesOf(id), []);
-  await work(id);
-  await ledger.transaction((outer) => db.join(outer, shop, (inner) => save(inner, `${id}-2`)));
-  assert.deepEqual([await placesOf(id), await placesOf(`${id}-2`)], [["shop"], ["shop"]]);
-});
-
-testWith(["sequelize"], "findOrCreate can be prepared in PostgreSQL, also after a conflict", async ({ ledger, shop }, id) => {
+testWith(["sequelize"], "findOrCreate can be prepared in PostgreSQL, also after a conflict", async ({ ledger, shop }, id, db) => {
   const results = await ledger.transaction(async (transaction) => {
-    await shop.transaction((inner) => save(inner, id));
+    await db.join(transaction, shop, (inner) => save(inner, id));
     const ids = [id, id, `${id} '$1 $$ ("\\`];
     const found = await Promise.all(ids.map((id) => ledger.models.note.findOrCreate({ where: { id }, transaction })));
     assert.deepEqual(found.map(([note]) => note.id), ids);
@@ -307,27 +270,23 @@ testWith(ORMS, "a transaction is refused if the adapter's hook has no effect", a
 });
 
 // This test comes last, because the library patches TypeORM's prototypes.
-testWith(["typeorm03"], "typeorm-transactional joins with REQUIRED, and its hooks wait", async ({ ledger, shop }, id) => {
-  const { default: library } = await import("typeorm-transactional");
+testWith(["typeorm03"], "a method of typeorm-transactional can add a database, and is refused inside a block", async (sources, id, db) => {
+  const [{ ledger, shop }, { default: library }] = [sources, await import("typeorm-transactional")];
   library.initializeTransactionalContext({ storageDriver: library.StorageDriver.ASYNC_LOCAL_STORAGE });
   library.addTransactionalDataSource(shop);
   const events = [];
   let completed;
-  const inner = async () => {
-    library.runOnTransactionCommit(() => events.push("commit"));
-    library.runOnTransactionRollback(() => events.push("rollback"));
-    completed = new Promise(library.runOnTransactionComplete);
-    await save(shop.manager, id);
-  };
-  const transfer = (propagation, end) =>
-    ledger.transaction(async (outer) => {
-      await library.runInTransaction(inner, { propagation });
-      await save(outer, id);
-      await shop.transaction(() => events.push("end")).then(end);
+  const transfer = (end) =>
+    library.runInTransaction(async () => {
+      library.runOnTransactionCommit(() => events.push("commit"));
+      library.runOnTransactionRollback(() => events.push("rollback"));
+      completed = new Promise(library.runOnTransactionComplete);
+      await library.runInTransaction(() => save(shop.manager, id));
+      await db.join(shop.manager, ledger, (manager) => save(manager, id)).then(end);
     });
-  await assert.rejects(transfer("REQUIRES_NEW"), /propagation is REQUIRES_NEW/);
-  await assert.rejects(transfer("REQUIRED", () => Promise.reject(failure)), failure);
-  assert.deepEqual([Boolean(await completed), events.splice(0), await placesOf(id)], [true, ["end", "rollback"], []]);
+  await assert.rejects(ledger.transaction(() => transfer()), /outside\(\)/);
+  await assert.rejects(transfer(() => Promise.reject(failure)), failure);
+  assert.deepEqual([Boolean(await completed), events.splice(0), await placesOf(id)], [true, ["rollback"], []]);
   await transfer();
-  assert.deepEqual([await completed, events, await placesOf(id)], [undefined, ["end", "commit"], ["ledger", "shop"]]);
+  assert.deepEqual([await completed, events, await placesOf(id)], [undefined, ["commit"], ["ledger", "shop"]]);
 });

@@ -4,6 +4,8 @@ import assert from "node:assert/strict";
 import { createHash, randomUUID } from "node:crypto";
 import { after, test } from "node:test";
 
+import { outside } from "assent-client";
+
 import { NAMES, PATIENT_MS, close, newClient, open, sql } from "./harness.mjs";
 
 const PROGRAMS = Number(process.env.PROGRAMS ?? 12);
@@ -74,7 +76,7 @@ class Run {
       if (handle.afterCommit) handle.afterCommit(hook);
       else handle.executionPromise?.then(hook, () => this.log.push(`no hook ${n}`));
     } else if (verb === "separate" && this.sources) {
-      await this.sources[at].transaction((other) => sql(other, insert.replace("note", "aside")));
+      await outside(() => this.sources[at].transaction((other) => sql(other, insert.replace("note", "aside"))));
       this.separate.push(`${at} ${n}`);
     } else if (verb === "savepoint") {
       const before = [...this.kept];

@@ -13,15 +13,15 @@ import { LIBRARIES } from "./libraries.mjs";
 const observers = await open("pools");
 after(() => close(observers));
 
-/** The gateway's threshold is replaced with this one. */
-let overlapMs;
+/** It replaces the gateway's judgement. */
+let isDistant;
 /** The number of commit requests since the warm-up. */
 let commits;
 const realFetch = globalThis.fetch;
 globalThis.fetch = async (url, init) => {
   commits += Number(init.method === "PUT");
   const response = await realFetch(url, init);
-  const adapt = (key, value) => (key === "overlap_ms" ? overlapMs : value);
+  const adapt = (key, value) => (key === "distant" ? isDistant : value);
   return new Response(JSON.stringify(await response.json(), adapt), response);
 };
 
@@ -55,15 +55,15 @@ async function assertStored(id, ...expected) {
   }
 }
 
-function each(title, body, { only = /./, modes = [false, true], threshold = 0 } = {}) {
+function each(title, body, { only = /./, distant = true } = {}) {
   const kinds = process.env.KINDS.split(" ").filter((kind) => only.test(kind));
-  for (const [kind, onePhase] of kinds.flatMap((kind) => modes.map((mode) => [kind, mode]))) {
-    test(`${kind}${onePhase ? ", one phase" : ""}: ${title}`, { timeout: PATIENT_MS }, async (t) => {
-      overlapMs = threshold ?? undefined;
+  for (const kind of kinds) {
+    test(`${kind}: ${title}`, { timeout: PATIENT_MS }, async (t) => {
+      isDistant = distant;
       const relays = { ledger: await relayTo("ledger"), shop: await relayTo("shop") };
       const sources = await open(kind, (name) => relays[name]?.address);
-      const db = newClient(onePhase);
-      const block = (work, options) => db.atomic({ ledger: sources.ledger, shop: sources.shop }, work, options);
+      const db = newClient();
+      const block = (work, options, how = "atomic") => db[how]({ ledger: sources.ledger, shop: sources.shop }, work, options);
       t.after(() => {
         for (const relay of Object.values(relays)) Object.assign(relay, { isHolding: () => false }).release();
         return close(sources);
@@ -123,7 +123,7 @@ each("the databases begin at the same time", async ({ relays: { ledger, shop }, 
   ledger.isHolding = () => !shop.saw("XA START");
   shop.alter = (text) => (ledger.release(), text);
   await block(transfer(id), { isolationLevel: "serializable" });
-}, { only: /typeorm|sequelize/, modes: [false] });
+}, { only: /typeorm|sequelize/ });
 
 each("MariaDB sets the isolation level and counts the writes as it begins", async ({ relays, block, id }) => {
   const work = async ({ ledger, shop }) => {
@@ -136,7 +136,7 @@ each("MariaDB sets the isolation level and counts the writes as it begins", asyn
   assert.equal(commits, 0);
   await block(({ ledger, shop }) => sql(shop, `/**/ INSERT INTO account VALUES ('${id}', 0)`).then(() => add(ledger, `${id}.`)));
   assert.equal(commits, 1);
-}, { only: /pools|knex|prisma|drizzle|kysely/, modes: [true] });
+}, { only: /pools|knex|prisma|drizzle|kysely/ });
 
 each("the isolation level of a branch does not outlast it in MariaDB", async ({ block, id }) => {
   await block(transfer(id), { isolationLevel: "serializable" });
@@ -144,7 +144,7 @@ each("the isolation level of a branch does not outlast it in MariaDB", async ({ 
     await sql(shop, "SELECT count(*) FROM account");
     await assert.doesNotReject(sql(observers.shop, "SELECT * FROM account FOR UPDATE NOWAIT"));
   });
-}, { only: /pools/, modes: [false] });
+}, { only: /pools/ });
 
 each("a statement that the block did not await stops the commit request", async ({ block, id }) => {
   const forgotten = (ledger) => sql(ledger, "SELECT 1").then(() => add(ledger, id));
@@ -153,7 +153,7 @@ each("a statement that the block did not await stops the commit request", async 
   await assertStored(id);
 }, { only: /pools|knex/ });
 
-each("nothing overlaps if the gateway gives no threshold", async ({ relays: { ledger }, block, id }) => {
+each("nothing overlaps unless the gateway calls the database distant", async ({ relays: { ledger }, block, id }) => {
   ledger.isHolding = () => ledger.saw("PREPARE");
   const committed = block(transfer(id));
   do await sleep(100);
@@ -161,7 +161,7 @@ each("nothing overlaps if the gateway gives no threshold", async ({ relays: { le
   assert.equal(commits, 0);
   Object.assign(ledger, { isHolding: () => false }).release();
   await committed;
-}, { only: /pools/, threshold: null });
+}, { only: /pools/, distant: false });
 
 /** Returns a block's options. Only the package's wait is short, so that the branch cannot expire on a slow machine. */
 function withShortWait(t) {
@@ -181,7 +181,7 @@ for (const name of ["ledger", "shop"]) {
     await assertStored(id, "ledger", "shop");
     Object.assign(relays[name], { isHolding: () => false, held: [] });
     await block(transfer(randomUUID()));
-  }, { modes: [false] });
+  });
 
   each(`a block aborts if ${name} never receives its prepare`, async ({ t, relays, block, id }) => {
     relays[name].alter = (text) => (relays[name].saw("PREPARE") ? "" : text);
@@ -189,21 +189,23 @@ for (const name of ["ledger", "shop"]) {
     await assertStored(id);
     relays[name].alter = (text) => text;
     await block(transfer(id));
-  }, { only: /pools|prisma/, modes: [false] });
+  }, { only: /pools|prisma/ });
 }
 
-each("a database whose prepare was abandoned prepares before the next commit request", async ({ t, relays: { ledger }, block, id }) => {
+each("after a late prepare, the next attempt prepares before its commit request", async ({ t, relays: { ledger }, block, id }) => {
   ledger.alter = (text) => (ledger.saw("PREPARE") ? "" : text);
-  await assert.rejects(block(transfer(id), withShortWait(t)), { name: "Aborted" });
-  assert.equal(commits, 1);
-  [commits, ledger.requests, ledger.alter, ledger.isHolding] = [0, [], (text) => text, () => ledger.saw("PREPARE")];
-  const committed = block(transfer(id));
+  let runs = 0;
+  const work = (all) => {
+    if (++runs === 2) [commits, ledger.requests, ledger.alter, ledger.isHolding] = [0, [], (text) => text, () => ledger.saw("PREPARE")];
+    return transfer(id)(all);
+  };
+  const committed = block(work, withShortWait(t), "retry");
   do await sleep(100);
   while (ledger.held.length === 0);
   assert.equal(commits, 0);
   Object.assign(ledger, { isHolding: () => false }).release();
   await committed;
-}, { only: /pools/, modes: [false], threshold: 1e-9 });
+}, { only: /pools/ });
 
 each("the savepoint of a write costs no round trip, and still undoes a failure", async ({ relays, block, id }) => {
   const write = (handle, name) => handle.account.createMany({ data: [{ name, balance: 0 }] });

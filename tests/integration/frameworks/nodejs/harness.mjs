@@ -140,12 +140,11 @@ export function afterCommit(handle, hook) {
   return handle.afterCommit ? handle.afterCommit(hook) : subscribe(handle, "afterTransactionCommit", hook);
 }
 
-/** Runs the block inside the ORM's own transaction() of every database. */
+/** Runs the block in an adopted transaction of the first database, which the others join. */
 export function nested(sources, block, handles = {}) {
   const name = Object.keys(sources).find((each) => !(each in handles));
-  return name
-    ? sources[name].transaction((handle) => nested(sources, block, { ...handles, [name]: handle }))
-    : block(handles);
+  const [outer, next] = [Object.values(handles).at(-1), (handle) => nested(sources, block, { ...handles, [name]: handle })];
+  return !name ? block(handles) : outer ? db.join(outer, sources[name], next) : sources[name].transaction(next);
 }
 
 /** Runs the work with Sequelize's CLS. */

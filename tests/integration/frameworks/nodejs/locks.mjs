@@ -4,7 +4,7 @@ import { randomUUID } from "node:crypto";
 import { after, describe, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { Client, Unknown } from "assent-client";
+import { Client, Unknown, outside } from "assent-client";
 import mysql from "mysql2";
 
 import { NAMES, PATIENT_MS, close, nested, open, settings, sql } from "./harness.mjs";
@@ -135,10 +135,10 @@ describe("deadlocks", { concurrency: 6 }, () => {
         await add(ledger, row);
         const waiting = add(shop, row).catch((error) => error);
         const arrived = `SELECT 1 FROM information_schema.processlist WHERE info LIKE 'UPDATE%${row}%'`;
-        while ((await sql(observers.shop, arrived)).length === 0) await sleep(10);
+        while ((await outside(() => sql(observers.shop, arrived))).length === 0) await sleep(10);
         doom();
         caught = await waiting;
-        await add(observers.ledger, row);
+        await outside(() => add(observers.ledger, row));
       };
       await whileLocked(holders, "shop", row, () => assert.rejects(db.atomic(sources, block), { errno: 1213 }));
       assert.deepEqual([caught.errno, caught.sqlState, caught.message], [1213, "40001", "a deadlock"]);
@@ -285,12 +285,14 @@ describe("retry()", { concurrency: 6 }, () => {
   if (!KINDS.includes("pools")) return;
 
   test("it gives up at the timeout, and repeats no inner block, lost client or one-phase commit in doubt", LIMIT, () =>
-    using(["pools", "pools", "clients"], async (_, sources, others, clients) => {
+    using(["pools", "clients"], async (_, sources, clients) => {
       const conflict = ({ ledger }) => failWith(ledger, "40001");
       const hurried = clientWith(undefined, { onePhase: true, timeoutMs: 200 });
       await assert.rejects(hurried.retry(pick(sources, "ledger"), conflict), { code: "40001" });
-      const strict = clientWith(undefined, { strict: true });
-      const inner = await clientWith().atomic(sources, () => outcomeOf(strict, others, conflict));
+      const db = clientWith();
+      let inner;
+      const joining = async (_, join) => (inner = await outside(() => outcomeOf(db, sources, conflict, { join })));
+      await assert.rejects(db.atomic(sources, joining), { reason: "ROLLED_BACK" });
       assert.deepEqual([inner[0].code, inner[1]], ["40001", 1]);
       clients.ledger.on("error", () => {});
       const end = ({ ledger }) => sql(ledger, "SELECT pg_terminate_backend(pg_backend_pid())");

@@ -8,7 +8,7 @@ import { test } from "node:test";
 import { ClsPluginTransactional, Transactional, getTransactionHostToken } from "@nestjs-cls/transactional";
 import { Module } from "@nestjs/common";
 import { NestFactory } from "@nestjs/core";
-import { Client, ambient } from "assent-client";
+import { ambient } from "assent-client";
 import { ClsModule } from "nestjs-cls";
 
 import { NAMES, PATIENT_MS, close, db, settings } from "./harness.mjs";
@@ -87,26 +87,24 @@ for (const kind of process.env.LIBRARIES.split(" ").filter((each) => each in ADA
           (await Promise.all(Object.values(roots).map((root) => LIBRARIES[kind].find(root, id)))).filter(Boolean)
             .length;
         const accounts = await start(kind, { ledger: ambient(roots.ledger), [other]: ambient(roots[other]) });
-        for (const client of [db, new Client(process.env.GATEWAY, { timeoutMs: PATIENT_MS, strict: true })]) {
-          const ids = Array.from({ length: 6 }, () => randomUUID());
-          const failing = () =>
-            accounts
-              .open(ids[0])
-              .then(() => accounts.openPlainly(ids[1]))
-              .then(() => Promise.reject(own));
-          const passing = () =>
-            Promise.all([
-              accounts.open(ids[2]),
-              assert.rejects(accounts.open(ids[3], own), own),
-              accounts.openPlainly(ids[4]),
-            ]);
-          await Promise.all([
-            assert.rejects(client.atomic(roots, failing), own),
-            client.atomic(roots, passing),
-            accounts.open(ids[5]),
+        const ids = Array.from({ length: 6 }, () => randomUUID());
+        const failing = () =>
+          accounts
+            .open(ids[0])
+            .then(() => accounts.openPlainly(ids[1]))
+            .then(() => Promise.reject(own));
+        const passing = () =>
+          Promise.all([
+            accounts.open(ids[2]),
+            assert.rejects(accounts.open(ids[3], own), own),
+            accounts.openPlainly(ids[4]),
           ]);
-          assert.deepEqual(await Promise.all(ids.map(copies)), [0, 0, 2, 0, 2, 2]);
-        }
+        await Promise.all([
+          assert.rejects(db.atomic(roots, failing), own),
+          db.atomic(roots, passing),
+          accounts.open(ids[5]),
+        ]);
+        assert.deepEqual(await Promise.all(ids.map(copies)), [0, 0, 2, 0, 2, 2]);
         const [unprepared, id] = [await start(kind, roots), randomUUID()];
         await assert.rejects(
           db.atomic(roots, () => unprepared.open(id)),

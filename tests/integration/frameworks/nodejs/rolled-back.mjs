@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { outside } from "assent-client";
 import { rolledBack } from "assent-client/testing";
 
 import { NAMES, PATIENT_MS, close, newClient, open, sql } from "./harness.mjs";
@@ -28,8 +29,11 @@ for (const [index, kind] of process.env.KINDS.split(" ").entries()) {
       assert.deepEqual([first.value, second.reason?.reason, hooks], [1, "ID_REUSED", [1]]);
       await assert.rejects(write(3, {}, (_, txn) => void (txn.id = "order-1")), { reason: "ID_REUSED" });
       await assert.rejects(write(4, {}, ({ ledger }) => sql(ledger, "SELECT 1 / 0").catch(() => {})));
-      await assert.rejects(write(5, {}, () => write(6, { id: "order-2" }).catch(() => {})), /cannot have an id/);
-      await write(7, { isolationLevel: "serializable" }, () => write(8));
+      await assert.rejects(write(5, {}, (_, join) => write(6, { id: "order-2", join }).catch(() => {})), /cannot have an id/);
+      await write(7, { isolationLevel: "serializable" }, (_, join) => write(8, { join }));
+      for (const alone of [() => write(9, { join: false }), () => outside(() => write(9))])
+        await assert.rejects(alone(), /would really commit/);
+      await assert.rejects(write(9, {}, () => write(10)), /option join/);
       for (const name of NAMES) assert.deepEqual(await rowsIn(handles[name]), ["undone-1", "undone-7", "undone-8"]);
       return "result";
     };

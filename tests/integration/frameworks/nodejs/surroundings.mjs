@@ -151,7 +151,7 @@ test("retry code for node-postgres recognizes a serialization failure at the pre
     const remove = await harness.plantConflicts();
     const block = ({ ledger }) => sql(ledger, "INSERT INTO account VALUES ('conflict?', 0)");
     await assert
-      .rejects(db.atomic(sources, block), { name: "Aborted", code: "40001", sqlstate: "40001" })
+      .rejects(db.atomic(sources, block), { code: "40001" })
       .finally(remove);
   }),
 );
@@ -191,7 +191,7 @@ test("all copies of one version share their classes and their state", LIMIT, () 
     const other = new copy.Client(process.env.GATEWAY);
     await assert.rejects(
       db.atomic(sources, () => other.atomic(sources, assert.fail)),
-      /nested atomic/,
+      /inner block would run outside/,
     );
     const { version } = JSON.parse(fs.readFileSync("node_modules/assent-client/package.json"));
     assert.ok(Symbol.for(`assent-client ${version} index`) in globalThis, `set VERSION in src/copies.js to ${version}`);

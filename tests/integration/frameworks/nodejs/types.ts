@@ -1,5 +1,5 @@
 // Compiles only if the block receives the right type for each kind of connection.
-import { Aborted, Client, ambient, attach, type Transaction as Keys } from "assent-client";
+import { Aborted, Client, ambient, attach, outside, type Transaction as Keys } from "assent-client";
 import type { Knex } from "knex";
 import type * as callbacks from "mysql2";
 import type * as mysql from "mysql2/promise";
@@ -19,7 +19,7 @@ declare const sources: {
 };
 
 export const joined: Promise<string> = sources.typeorm.transaction((outer) =>
-  new Client("", { strict: true }).join(outer, sources.sequelize, (inner) => (inner satisfies Transaction) && "done"),
+  new Client().join(outer, sources.sequelize, (inner) => (inner satisfies Transaction) && "done"),
 );
 
 export const result: number = await new Client().atomic(sources, async (connections, txn) => {
@@ -42,3 +42,4 @@ export const result: number = await new Client().atomic(sources, async (connecti
 export class Application extends Client {}
 export const reasonOf = (error: unknown, db: Client) => (error instanceof Aborted ? error.reason : db.txn().id);
 export const injected: { name: string } = ambient(attach(sources.pgPool, () => ({ name: "instance" })));
+export const audited: Promise<pg.QueryResult> = outside(() => sources.pgPool.query("SELECT 1"));
