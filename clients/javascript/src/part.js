@@ -35,7 +35,7 @@ export class Part {
   #prepareEndedAt = 0;
   /** @type {number | undefined} The mark that the session shows. */ #mark;
   /** @type {Error | undefined} */ #connectionError;
-  /** @type {Error | undefined} */ #statementError;
+  /** @type {Error | undefined} It explains why the transaction cannot commit. */ #statementError;
   /** @type {Branch} */ branch = { branch: "", begin: ["BEGIN"], prepare: [] };
   /** @type {Mixed | undefined} The outcome unless the transaction commits. */ mixed;
   /** @type {unknown} The driver's error that kept this part from committing. */ nativeError;
@@ -98,7 +98,10 @@ export class Part {
 
   /** @param {string} sql @param {any} error @param {number} rows */
   #hear(sql, error, rows) {
-    if (error?.errno === ER_LOCK_DEADLOCK) readWarnings(this.session.query, this.#noteKeptWrites).catch(() => {});
+    if (error?.errno === ER_LOCK_DEADLOCK) {
+      this.#statementError = error;
+      readWarnings(this.session.query, this.#noteKeptWrites).catch(() => {});
+    }
     if (error) return;
     if (rules.SHARED_READ.test(sql)) this.#weakLock = "shared";
     if (this.#weakLock || !rules.EXCLUSIVE_READ.test(sql) || rules.SKIPPING_READ.test(sql)) return;
@@ -180,7 +183,7 @@ export class Part {
       return await step();
     } catch (/** @type {any} */ cause) {
       if (cause instanceof AssentError) throw cause;
-      const native = (cause.code === PG_IN_FAILED_TRANSACTION && this.#statementError) || cause;
+      const native = ((cause.code === PG_IN_FAILED_TRANSACTION || cause.errno) && this.#statementError) || cause;
       if (sqlstateOf(native)) throw (this.nativeError = noteConflict(native, native, this.session));
       const message = `${this.database.name} could not ${verb} the transaction: ${cause.message}`;
       throw new Aborted({ reason: "SQL_FAILED", message }, { cause });

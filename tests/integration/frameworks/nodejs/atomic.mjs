@@ -187,7 +187,7 @@ for (const name of ["shop", "depot"]) {
       await rival.query("ROLLBACK");
       await insert(connections[name], id).catch(() => {});
     };
-    await assertFails(sources, deadlock, { errno: 1399 }).finally(() => rival.end());
+    await assertFails(sources, deadlock, { code: "ER_LOCK_DEADLOCK" }).finally(() => rival.end());
   });
 }
 
@@ -449,7 +449,7 @@ testWith(["pools"], "a mixed outcome is reported as Mixed", async (sources) => {
 });
 
 testWith(["pools"], "a gateway that is unreachable before the commit gives Refused", async (sources) => {
-  intercept(() => Promise.reject(failure));
+  intercept((step, perform, socket) => (socket ? perform() : Promise.reject(failure)));
   const hurried = new Client(process.env.GATEWAY, { timeoutMs: 100 });
   const [{ ledger, shop }, refusal] = [sources, { name: "Refused", reason: "CONNECTION" }];
   await assert.rejects(hurried.atomic({ ledger }, assert.fail, { id: randomUUID() }), refusal);
@@ -472,7 +472,7 @@ test("TLS and authentication failures are refused without a retry", async () => 
       let requests = 0;
       // A gateway without TLS sometimes just closes the connection, which is retried.
       const allowed = url === withoutTls ? 30 : 1;
-      intercept(async (step, perform) => (++requests > allowed ? new Response("{}", { status: 400 }) : perform()));
+      intercept(async (step, perform, socket) => (!socket && ++requests > allowed ? new Response("{}", { status: 400 }) : perform()));
       await assert.rejects(call(), { name: "Refused", reason });
     }
   }
