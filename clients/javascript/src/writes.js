@@ -56,7 +56,7 @@ export class XaWrites {
     this.#seen ||= rules.WRITING_STATEMENT.test(sql);
     if (this.#isEmpty && !this.#seen && !this.#before && this.counts) {
       const { connection } = this.session;
-      const [{ commands }, count] = [tapOf(connection), this.#count().catch(() => undefined)];
+      const [commands, count] = [tapOf(connection).commands, this.#count().catch(() => undefined)];
       // A wrapper of query() could delay the count.
       if (!connection.addCommand || tapOf(connection).commands > commands) this.#before = count;
     }

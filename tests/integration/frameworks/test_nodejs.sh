@@ -80,7 +80,7 @@ mkdir "$app/jest" && cp "$(dirname "$0")/testing/timers.test.js" "$app/jest"
 testing_guide Jest js "$app/jest/pay.test.js" testing/bank.js node --experimental-vm-modules \
     "$CACHE/node_modules/jest/bin/jest.js" --runInBand --config "{\"testTimeout\": ${DEADLINE}000, \"cache\": false}"
 for file in atomic.mjs surroundings.mjs applications.mjs contexts.mjs differential.mjs distant.mjs locks.mjs shards.mjs \
-    rolled-back.mjs; do
+    outside.mjs rolled-back.mjs; do
     ASSENT_PROGRAM=$ASSENT KINDS='pools knex typeorm sequelize' report_node $file run
 done
 ok 'the workers of node:cluster commit' run workers.mjs

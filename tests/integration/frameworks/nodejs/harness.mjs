@@ -43,9 +43,9 @@ async function dataSource(module, isPostgresql, { user, ...given }) {
 // Each pool has one connection, so a connection that is not released, or is released in a transaction, fails a test.
 const OPENERS = {
   ...Object.fromEntries(Object.keys(LIBRARIES).map((kind) => [kind, openLibrary.bind(null, kind)])),
-  pools: (isPostgresql, given) =>
-    isPostgresql ? new pg.Pool({ ...given, max: 1 }) : mysql.createPool({ ...given, connectionLimit: 1 }).promise(),
-  clients: (isPostgresql, given) => (isPostgresql ? pgClient(given) : mysql.createConnection(given).promise()),
+  pools: (isPostgresql, { poolSize: max = 1, ...given }) =>
+    isPostgresql ? new pg.Pool({ ...given, max }) : mysql.createPool({ ...given, connectionLimit: max }).promise(),
+  clients: (isPostgresql, { poolSize: _, ...given }) => (isPostgresql ? pgClient(given) : mysql.createConnection(given).promise()),
   knex: async (isPostgresql, { poolSize = 1, ...connection }) =>
     (await import("knex")).default({
       client: isPostgresql ? "pg" : "mysql2",
