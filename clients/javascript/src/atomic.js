@@ -51,7 +51,7 @@ import { checkedTimeLimit } from "./watchdog.js";
 
 const ISOLATION_LEVELS = ["read committed", "repeatable read", "serializable"];
 /** Nobody can see a cycle that leads through a pool, so a block that has a connection waits only briefly for another. */
-const POOL_WAIT_MS = Number(/** @type {any} */ (globalThis).process.env.TMP_WAIT ?? 2000);
+const POOL_WAIT_MS = 2000;
 
 /**
  * Returns the drivers in the order of their names, so that blocks cannot deadlock while they wait for pools.
@@ -167,7 +167,7 @@ async function beginLate(unit, driver, first) {
   if (isFirst) unit.firstConnection = new Promise((resolve) => (onConnection = () => resolve(undefined)));
   unit.joining.set(database, wait);
   try {
-    if (isFirst && pool && pool.size > 1 && !independent.has(unit) && !(/** @type {any} */ (globalThis).process.env.TMP_WAIT)) {
+    if (isFirst && pool && pool.size > 1 && !independent.has(unit)) {
       const claimed = claimFirst({ identity, size: pool.size }, [...unit.standIns.values()].filter((each) => each.identity !== identity));
       unit.atClose.push(() => void claimed.then((end) => end()));
       await unlessAborted(wait.signal, () => claimed);
