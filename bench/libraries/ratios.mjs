@@ -1,5 +1,5 @@
 // Alternates short rounds on one connection, so that both sides meet the same conditions. In the rows with "+block",
-// another request has a block open during Assent's rounds, which turns the package's async hook on.
+// another request has a block open during Assent's rounds.
 import { Client, attach } from "assent-client";
 
 import { NAMES, settings } from "./harness.mjs";
@@ -7,7 +7,7 @@ import { LIBRARIES, newPool } from "./libraries.mjs";
 
 const QUERIES = 20;
 // A one-phase block in PostgreSQL contacts no gateway.
-const db = new Client(undefined, { onePhase: true });
+const db = new Client();
 const ledger = await newPool("pg", true, settings("ledger"));
 
 /** @returns {Promise<() => Promise<unknown>>} The function ends the block. */

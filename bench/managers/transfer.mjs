@@ -5,7 +5,7 @@ import { Client } from "assent-client";
 import mysql from "mysql2/promise";
 import pg from "pg";
 
-const db = new Client(String(process.env.GATEWAY), { onePhase: true });
+const db = new Client(String(process.env.GATEWAY));
 const ledger = new pg.Client({ connectionString: process.env.LEDGER_URL });
 const shop = await mysql.createConnection(`mysql://root@127.0.0.1:${process.env.SHOP_PORT}/bench`);
 await ledger.connect();

@@ -32,7 +32,7 @@ try {
   const balance = await db.atomic(pools, transfer, { id });
   console.log(`${id} committed; Alice has ${balance}`);
 } catch (error) {
-  if (error instanceof AssentError && error.reason === "ID_REUSED" && (await db.cancel(id))) {
+  if (error instanceof AssentError && error.reason === "ID_REUSED") {
     console.log(`${id} had already committed`);
   } else {
     // After Unknown, run the program again with the same id. The money moves at most once.

@@ -7,7 +7,7 @@ import pg from "pg";
 
 const env = process.env;
 const threads = Number(env.BANK_THREADS);
-const db = new Client(String(env.ASSENT_URLS).split(","), { onePhase: true });
+const db = new Client(String(env.ASSENT_URLS).split(","));
 const pools = {
   ledger: new pg.Pool({ connectionString: env.LEDGER_URL, max: threads }),
   shop: mysql.createPool({ uri: env.SHOP_URL, connectionLimit: threads }),

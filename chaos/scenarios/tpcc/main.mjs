@@ -18,7 +18,7 @@ const IS_BROKEN = env.TPCC_BROKEN === "1";
 /** @type {(warehouse: number) => string} */
 const nameOf = (warehouse) => `shard${warehouse}`;
 
-const db = new Client(String(env.ASSENT_URLS).split(","), { onePhase: true });
+const db = new Client(String(env.ASSENT_URLS).split(","));
 /** @type {Record<string, any>} */ const pools = {};
 for (const name of WAREHOUSES.map(nameOf)) {
   pools[name] = new pg.Pool({ connectionString: env[`${name.toUpperCase()}_URL`] });

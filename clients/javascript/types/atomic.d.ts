@@ -13,6 +13,7 @@ export function driversOf(sources: object): ({
         size: number;
         template: import("./standin.js").Template;
     } | undefined;
+    library?: "attached" | "knex" | undefined;
     database: string;
     orm: undefined;
 } | {
@@ -20,7 +21,14 @@ export function driversOf(sources: object): ({
     identity: any;
     orm: import("./orm/index.js").Orm;
     pool: undefined;
+    library: undefined;
 })[];
+/**
+ * Looks up the id, because the block may have failed after it has seen the writes of another call with that id. If the
+ * lookup fails, the block's error is still true of this call.
+ * @param {unknown} error @param {Attempt} attempt
+ */
+export function explainFailure(error: unknown, { unit, hasRun }: Attempt): Promise<any>;
 /**
  * Implements Client.atomic().
  * @template T
@@ -32,7 +40,7 @@ export function driversOf(sources: object): ({
 export function atomic<T>(shared: import("./unit.js").Shared, sources: object, block: (connections: any, txn: import("./unit.js").BlockTransaction) => T | Promise<T>, options: AtomicOptions, attempt?: Attempt | undefined): Promise<T>;
 export type AtomicOptions = {
     /**
-     * The idempotency key. If it already has an outcome, the block does not run.
+     * The idempotency key. If it has committed or was cancelled, the block does not run.
      */
     id?: string | undefined;
     /**
@@ -55,7 +63,7 @@ export type AtomicOptions = {
     timeLimitMs?: number | undefined;
     /**
      * The `txn` of the block to join, or false to commit
-     * independently. By default, a block joins the one that encloses it, unless the client is strict.
+     * independently. Without it, a block inside another is refused.
      */
     join?: false | import("./unit.js").BlockTransaction | undefined;
 };
@@ -68,6 +76,7 @@ export type Attempt = {
      * The monotonicMs() of the first attempt.
      */
     firstBegan?: number | undefined;
+    lessons?: import("./unit.js").Lessons | undefined;
     /**
      * Whether the block's function was called.
      */
@@ -94,5 +103,5 @@ export type Pooled<S> = S extends {
         (callback: never): void;
     };
 } ? C_1 : S;
-export type Pool = import("./reserve.js").Pool;
+export type Source = ReturnType<typeof driversOf>[0];
 import { Unit } from "./unit.js";

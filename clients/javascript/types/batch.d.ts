@@ -1,5 +1,7 @@
 /** @param {Query} query @returns {Batch} */
 export function inTurn(query: Query): Batch;
+/** @param {Query} query One of MariaDB, which returns a single result for all statements. @returns {Batch} */
+export function asCompound(query: Query): Batch;
 /**
  * The switch costs the server two commands, which only distance makes worthwhile.
  * @param {any} connection One of mysql2. @param {Query} query @param {import("./databases.js").Database} database

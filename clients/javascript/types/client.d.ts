@@ -15,12 +15,12 @@
 export class Client {
     /**
      * After `timeoutMs` a call rejects with Unknown; one attempt gets a third of it. `idPrefix` begins the ids that
-     * the client chooses, and so places their receipts. With `onePhase`, a block that needs no coordination commits
-     * without the gateway, and a database's errors at the commit keep their own types.
+     * the client chooses, and so places their receipts. Unless `onePhase` is false, a block that needs no coordination
+     * commits without the gateway.
      * @param {string | string[]} [url]
      * @param {{token?: string, timeoutMs?: number, idPrefix?: string, onePhase?: boolean, combine?: boolean,
      *   strict?: boolean, timeLimitMs?: number}} [options] `combine` allows or forbids the gateway to commit
-     *   transactions in groups. With `strict`, an ORM's transaction becomes part of another only through join().
+     *   transactions in groups. `strict` has no effect, because every client is strict.
      *   `timeLimitMs` is the time limit of all blocks and adopted transactions; by default they have none.
      */
     constructor(url?: string | string[] | undefined, options?: {
@@ -42,7 +42,7 @@ export class Client {
     /**
      * Runs the block once on your own connections. Its statements, and the keys and events that it adds to `txn`,
      * commit together or not at all. If the block throws, everything is rolled back and its error is rethrown.
-     * Inside another block, it joins that one, and resolves before the commit.
+     * Inside another block, it needs the option `join`. A block that joins resolves before the commit.
      * After the commit, `txn.committed` has the results of the block's operations, such as a service's reply.
      * @template {Record<string, object>} S
      * @template T
@@ -63,7 +63,7 @@ export class Client {
      * @param {S} databases As for atomic().
      * @param {(connections: {[N in keyof S]: import("./atomic.js").Connection<S[N]>}, txn: BlockTransaction) =>
      *   T | Promise<T>} block
-     * @param {AtomicOptions} [options] If `id` has a stored abort, the next attempt uses `ID~attempt-2`, and so on.
+     * @param {AtomicOptions} [options]
      * @returns {Promise<T>} The result of the attempt that has committed.
      */
     retry<S_1 extends Record<string, object>, T_2>(databases: S_1, block: (connections: { [N_1 in keyof S_1]: import("./atomic.js").Connection<S_1[N_1]>; }, txn: BlockTransaction) => T_2 | Promise<T_2>, options?: import("./atomic.js").AtomicOptions | undefined): Promise<T_2>;
@@ -82,8 +82,7 @@ export class Client {
         limitMs?: number | undefined;
     } | undefined): Promise<T_3>;
     /**
-     * Takes charge of the ORMs' own transactions. Others can then join() them. Unless the client is `strict`, so does
-     * a transaction() call inside the callback of another database's transaction(). The client needs `onePhase`.
+     * Takes charge of the ORMs' own transactions. Others can then join() them.
      * @param {Record<string, object>} databases For each participant's name, a TypeORM DataSource or a Sequelize instance.
      */
     adopt(databases: Record<string, object>): void;

@@ -32,11 +32,3 @@ export function changesSession(sql: string): boolean;
 export function readsSession(sql: string): boolean;
 /** @param {string} sql */
 export function takesAdvisoryLock(sql: string): boolean;
-/**
- * Returns the name of the savepoint that the statement sets or rolls back to.
- * @param {string} sql
- */
-export function savepointIn(sql: string): {
-    name: string;
-    rollsBack: boolean;
-} | undefined;

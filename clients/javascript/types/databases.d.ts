@@ -3,6 +3,8 @@ export class Database {
     constructor(name: string, transport: import("./transport.js").Transport);
     /** Whether the server is known to take several statements as one. */
     hasCompounds: boolean;
+    /** Whether a round trip costs more than the work that avoids it. The gateway decides that. */
+    isDistant: boolean;
     /** Whether some connection has led through a pooler. */
     isPooled: boolean;
     /** Whether the server was asked if a connection's process id is its own. */
@@ -12,20 +14,15 @@ export class Database {
     /** @type {Branch[]} Earlier blocks have left these names. */ spares: Branch[];
     name: string;
     transport: import("./transport.js").Transport;
-    /** Whether a round trip costs more than the work that avoids it. */
-    get isDistant(): boolean;
-    /** @param {number} ms The duration of one of the package's own requests to the server. */
-    noteRequest(ms: number): void;
     /** @param {number} withinMs @returns {Promise<Branch>} */
     request(withinMs: number, once?: boolean): Promise<Branch>;
     /**
-     * @param {number} withinMs @param {Branch & {template: Template, keep_ms: number, overlap_ms: number}} answer
+     * @param {number} withinMs @param {Branch & {template: Template, keep_ms: number}} answer
      * @returns {Branch}
      */
     receive(withinMs: number, answer: Branch & {
         template: Template;
         keep_ms: number;
-        overlap_ms: number;
     }): Branch;
     /**
      * Asks the gateway only if no earlier block has left a name.
@@ -34,9 +31,10 @@ export class Database {
     take(withinMs: number): Promise<Branch>;
     /**
      * If no gateway has ever answered, the result is a name that participants ignore.
-     * @param {number} withinMs @returns {Promise<Name>}
+     * @param {number} withinMs @param {boolean} isNeeded Whether the block is known to need such a gateway.
+     * @returns {Promise<Name>}
      */
-    derive(withinMs: number): Promise<Name>;
+    derive(withinMs: number, isNeeded: boolean): Promise<Name>;
     /**
      * Throws unless a branch may be prepared under the derived name.
      * @param {Branch} fresh @param {Name} own

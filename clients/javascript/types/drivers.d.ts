@@ -17,11 +17,7 @@ export function sessionOn(connection: any, dialect: Driver["dialect"], connect?:
      */
     lacks?: string | undefined;
     /**
-     * The session's mark, if the session has taken care of that itself.
-     */
-    mark?: number | undefined;
-    /**
-     * It bypasses any tap that is added later.
+     * It bypasses the tap.
      */
     query: import("./dialects.js").Query;
     /**
@@ -42,11 +38,6 @@ export function sessionOn(connection: any, dialect: Driver["dialect"], connect?:
      * statements to MySQL that saves round trips, if there is one now.
      */
     batch?: ((database: import("./databases.js").Database) => import("./batch.js").Batch | undefined) | undefined;
-    /**
-     * If the driver cannot show its statements, each
-     * statement of the block must be passed to this function, and wait for its promise.
-     */
-    announce?: ((sql: string) => Promise<unknown> | undefined) | undefined;
     /**
      * Whether a statement or a cursor occupies the connection.
      */
@@ -76,11 +67,6 @@ export function sessionOn(connection: any, dialect: Driver["dialect"], connect?:
         handle: any;
     }>;
     /**
-     * Marks it as a snapshot's, and passes the other statements of its source to
-     * checkRead().
-     */
-    watchReads?: (() => void) | undefined;
-    /**
      * Reports the outcome to the driver.
      */
     settle?: ((failure?: {
@@ -91,7 +77,10 @@ export function sessionOn(connection: any, dialect: Driver["dialect"], connect?:
      */
     discard: () => void;
 };
-/** @param {string} database @param {any} source @param {boolean} [isAttached] @returns {Driver} */
+/**
+ * From now on, the package sees the statements of this pool or connection.
+ * @param {string} database @param {any} source @param {boolean} [isAttached]
+ */
 export function driverOf(database: string, source: any, isAttached?: boolean | undefined): Driver;
 export type Guard = import("./guard.js").Guard;
 /**
@@ -111,11 +100,7 @@ export type Session = {
      */
     lacks?: string | undefined;
     /**
-     * The session's mark, if the session has taken care of that itself.
-     */
-    mark?: number | undefined;
-    /**
-     * It bypasses any tap that is added later.
+     * It bypasses the tap.
      */
     query: import("./dialects.js").Query;
     /**
@@ -136,11 +121,6 @@ export type Session = {
      * statements to MySQL that saves round trips, if there is one now.
      */
     batch?: ((database: import("./databases.js").Database) => import("./batch.js").Batch | undefined) | undefined;
-    /**
-     * If the driver cannot show its statements, each
-     * statement of the block must be passed to this function, and wait for its promise.
-     */
-    announce?: ((sql: string) => Promise<unknown> | undefined) | undefined;
     /**
      * Whether a statement or a cursor occupies the connection.
      */
@@ -169,11 +149,6 @@ export type Session = {
     expose: (guard: Guard, terms: import("./attach/turns.js").Terms) => Promise<{
         handle: any;
     }>;
-    /**
-     * Marks it as a snapshot's, and passes the other statements of its source to
-     * checkRead().
-     */
-    watchReads?: (() => void) | undefined;
     /**
      * Reports the outcome to the driver.
      */
@@ -200,4 +175,5 @@ export type Driver = {
         size: number;
         template: import("./standin.js").Template;
     } | undefined;
+    library?: "attached" | "knex" | undefined;
 };

@@ -16,7 +16,7 @@ export function requireKnown(options: object, ...names: string[]): void;
 export function withoutEffect(error: unknown): never;
 /**
  * @typedef {{reason: string, message: string, id?: string, txid?: string, sqlstate?: string, retry_after?: number,
- *   repeatable?: boolean, outcome?: string}} Failure
+ *   repeatable?: boolean, outcome?: string, committed_in?: string[]}} Failure
  */
 export class AssentError extends Error {
     /** @param {Failure} failure @param {{cause?: unknown}} [options] */
@@ -56,4 +56,5 @@ export type Failure = {
     retry_after?: number;
     repeatable?: boolean;
     outcome?: string;
+    committed_in?: string[];
 };

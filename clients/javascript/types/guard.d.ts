@@ -1,33 +1,20 @@
-/** @param {object} target A connection or a prepared statement. @param {string | undefined} sql */
-export function transactionControlIn(target: object, sql: string | undefined): string | undefined;
 export class Guard {
-    /** Whether the block is still running. */
-    open: boolean;
     /** @type {Error | undefined} The first forbidden call. It fails the transaction even if the block catches it. */
     violation: Error | undefined;
     /** @type {Error | undefined} The deadlock or the time limit that has stopped the block. Later statements get it. */
     doom: Error | undefined;
-    /** The number of connections on which a library is still at work. */
+    /** Whether the block's function has returned, so that only the hooks before the commit are left. */
+    hasReturned: boolean;
+    /** The number of inner transactions and connections that are still at work. */
     unfinished: number;
     /** @type {Promise<unknown>[]} Each settles when a statement that waits for its connection has left. */ unsent: Promise<unknown>[];
-    /** @type {"wanted" | "required" | undefined} Whether a library needs the context, even with a strict client. */
-    tracking: "wanted" | "required" | undefined;
-    /** @type {string[]} The database of each inner transaction so far. */ joins: string[];
-    /** @type {string[]} The databases in the order in which the block has entered them. */ entered: string[];
-    /** @param {string | undefined} database */
-    enter(database: string | undefined): void;
-    /**
-     * Notes an inner transaction. Its database must commit before the enclosing ones, even if it has joined earlier.
-     * @param {string} database @param {(string | undefined)[]} enclosing
-     */
-    nest(database: string, enclosing: (string | undefined)[]): void;
-    /**
-     * Fails the transaction if it returns to a savepoint after which another database has joined, because that
-     * database keeps its work.
-     * @param {object} connection @param {string | undefined} sql
-     * @param {string} [database] That of the connection, if it can join.
-     */
-    noteSavepoint(connection: object, sql: string | undefined, database?: string | undefined): undefined;
+    get state(): "ending" | "failed" | "mixed" | "preparing" | "requested" | "committed" | "unknown" | "open";
+    /** Whether the block accepts statements and operations. */
+    get open(): boolean;
+    /** @param {State} state */
+    hasReached(state: State): boolean;
+    /** @param {State} next */
+    moveTo(next: State): void;
     /** @param {string} action */
     forbid(action: string): import("./errors.js").Refused;
     /** When Promise.all() rejects, its other tasks continue. Their statements would commit by themselves. */
@@ -38,17 +25,16 @@ export class Guard {
      */
     refuse(message: string): import("./errors.js").Refused;
     /**
-     * Refuses the transaction of a library that holds the original pg client, because its COMMIT would end the branch.
-     * @param {object} client @param {boolean} strict Whether to refuse a COMMIT or ROLLBACK even without a BEGIN.
+     * Throws unless the block may make this call. Returns the command that controls the transaction, if that is allowed.
+     * @param {object} connection @param {string | undefined} sql @param {string} method
      */
-    watch(client: object, strict: boolean): void;
-    unwatch(): void;
+    admit(connection: object, sql: string | undefined, method: string, allowsControl?: boolean): string | undefined;
     /**
-     * Returns a proxy for a connection or a prepared statement.
-     * @param {any} connection @param {string} [database]
-     * @param {boolean} [returnsEmitters] Whether its methods do not return promises.
-     * @returns {any}
+     * Returns a proxy for a connection or a prepared statement, which stops working at the end of the block.
+     * @param {any} connection @param {boolean} [returnsPromises] @returns {any}
      */
-    wrap(connection: any, database?: string | undefined, returnsEmitters?: boolean | undefined): any;
+    wrap(connection: any, returnsPromises?: boolean | undefined): any;
     #private;
 }
+export type State = keyof typeof rules.BLOCK_STATES;
+import * as rules from "./rules.js";

@@ -1,5 +1,6 @@
 /** @type {typeof libraries.ambient} */ export const ambient: typeof libraries.ambient;
 /** @type {typeof libraries.attach} */ export const attach: typeof libraries.attach;
+/** @type {typeof escapes.outside} */ export const outside: typeof escapes.outside;
 /** @type {typeof values.text} */ export const text: typeof values.text;
 export type Client = client.Client;
 /** @typedef {client.Client} Client */
@@ -36,6 +37,7 @@ export type Data = values.Data;
 export type Keys = values.Keys;
 export type Update = values.Update;
 import * as libraries from "./attach/index.js";
+import * as escapes from "./outside.js";
 import * as values from "./values.js";
 import * as client from "./client.js";
 import * as errors from "./errors.js";

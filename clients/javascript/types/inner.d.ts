@@ -1,13 +1,9 @@
-/** @param {Inner | undefined} inner @param {Guard} guard That of the hook's block. @returns {boolean} */
-export function isUndone(inner: Inner | undefined, guard: Guard): boolean;
 /**
  * Makes a library's call that runs a callback in a savepoint.
  * @param {Guard | undefined} guard @param {(...args: any[]) => any} call @param {any[]} args
  * @param {(handle: any) => void} [follow] Receives the callback's argument first. @returns {any}
  */
 export function callInner(guard: Guard | undefined, call: (...args: any[]) => any, args: any[], follow?: ((handle: any) => void) | undefined): any;
-/** @param {any} target @param {string} name @param {(call: (...args: any[]) => any, args: any[]) => unknown} around */
-export function wrapMethod(target: any, name: string, around: (call: (...args: any[]) => any, args: any[]) => unknown): void;
 /** @param {Guard} guard @param {any} handle An instance or a transaction of Drizzle, or a transaction of Knex. */
 export function followTransactions(guard: Guard, handle: any): void;
 /** @template T @param {Guard} guard @param {T & Record<string, any>} target An instance or a builder. @returns {T} */

@@ -1,3 +1,4 @@
+/** @typedef {import("./part.js").Part} Part */
 export class Overlap {
     /** @param {Part[]} writers */
     constructor(writers: Part[]);

@@ -1,12 +1,11 @@
-/** @typedef {import("./values.js").Branch} Branch */
-/** @type {WeakSet<object>} The connections on which a block is running. */
-export const busy: WeakSet<object>;
 export class Part {
     /**
-     * @param {import("./databases.js").Database} database @param {import("./dialects.js").Dialect} dialect
-     * @param {import("./drivers.js").Session} session @param {number} withinMs
+     * @param {import("./unit.js").Unit} unit @param {string} name @param {import("./dialects.js").Dialect} dialect
+     * @param {import("./drivers.js").Session} session @param {boolean} hasCompany Whether other parts may follow.
+     * @param {import("./tap.js").User} [link] It has the connection, and passes its statements on.
      */
-    constructor(database: import("./databases.js").Database, dialect: import("./dialects.js").Dialect, session: import("./drivers.js").Session, withinMs: number);
+    constructor(unit: import("./unit.js").Unit, name: string, dialect: import("./dialects.js").Dialect, session: import("./drivers.js").Session, hasCompany: boolean, link?: import("./tap.js").User | undefined);
+    /** @type {string | undefined} The isolation level, if the package or an ORM has set it. */ level: string | undefined;
     /** Whether the server has proved that the branch is not prepared, and never will be. */
     isRejected: boolean;
     isAbandoned: boolean;
@@ -15,21 +14,27 @@ export class Part {
     /** @type {Branch} */ branch: Branch;
     /** @type {Mixed | undefined} The outcome unless the transaction commits. */ mixed: Mixed | undefined;
     /** @type {unknown} The driver's error that kept this part from committing. */ nativeError: unknown;
+    unit: import("./unit.js").Unit;
     database: import("./databases.js").Database;
     dialect: import("./dialects.js").Dialect;
     session: import("./drivers.js").Session;
     withinMs: number;
-    /** @param {Branch | undefined} branch @param {boolean} hasCompany @param {string} [isolationLevel] */
-    begin(branch: Branch | undefined, hasCompany: boolean, isolationLevel?: string | undefined): Promise<void>;
-    /** Call this when a second part joins the unit. */
-    noteCompany(): void;
+    hasCompany: boolean;
+    hear: ((sql: string, error: any, rows: number) => void) | undefined;
+    /**
+     * Receives each of the block's statements before it is sent. It returns and throws what Guard.admit() does.
+     * @param {string | undefined} sql @param {string} method
+     */
+    admit(sql: string | undefined, method: string, allowsControl?: boolean): string | undefined;
+    /** @param {string} [isolationLevel] @param {string} [first] The first statement, if it is known. */
+    begin(isolationLevel?: string | undefined, first?: string | undefined): Promise<void>;
     hasWritten(): Promise<boolean>;
     /** Ends the work of a branch that will not be prepared. Its locks remain. */
     end(): Promise<void | undefined>;
     /** Commits in one phase, after end(). */
     commit(): Promise<void>;
     /**
-     * Gets the statements for prepare(), unless the branch began with them.
+     * Gets the statements for prepare(), and throws if that would free a lock.
      * @param {AbortSignal} [signal] It ends the wait for the gateway.
      */
     plan(signal?: AbortSignal | undefined): Promise<void>;

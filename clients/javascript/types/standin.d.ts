@@ -1,4 +1,4 @@
-/** @typedef {(work: (connection: any) => unknown) => Promise<any>} Use Runs work as soon as the part has begun. */
+/** @typedef {(work: (connection: any) => unknown, sql?: string) => Promise<any>} Use Runs work when the part has begun. */
 /**
  * @typedef {object} Template
  * @property {object} prototype @property {string[]} requests @property {any} formatter
@@ -14,16 +14,16 @@ export function pgTemplate(pool: any): Template;
  */
 export function mysqlTemplate(pool: any): Template;
 /**
- * @param {Template} template @param {() => Promise<{handle: any}>} enter Begins the part, once.
+ * @param {Template} template @param {(sql?: string) => Promise<{handle: any}>} enter Begins the part, once.
  * @param {import("./guard.js").Guard} guard @returns {any}
  */
-export function standIn(template: Template, enter: () => Promise<{
+export function standIn(template: Template, enter: (sql?: string) => Promise<{
     handle: any;
 }>, guard: import("./guard.js").Guard): any;
 /**
- * Runs work as soon as the part has begun.
+ * Runs work when the part has begun.
  */
-export type Use = (work: (connection: any) => unknown) => Promise<any>;
+export type Use = (work: (connection: any) => unknown, sql?: string) => Promise<any>;
 export type Template = {
     prototype: object;
     requests: string[];

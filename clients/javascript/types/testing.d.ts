@@ -14,9 +14,10 @@ export function sandbox(databases?: Record<string, string> | undefined): Promise
 /**
  * Runs a test in a block that always rolls back. Each block that the test calls joins it as a savepoint, runs its
  * hooks, and has its id counted as used until the test ends. Keys, events and other operations are not sent.
+ * Meanwhile, every block of the process that would really commit is refused.
  * @template {Record<string, object>} S
  * @template T
- * @param {import("./client.js").Client} client It must not be strict.
+ * @param {import("./client.js").Client} client
  * @param {S} databases As for atomic().
  * @param {(connections: {[N in keyof S]: import("./atomic.js").Connection<S[N]>}) => T | Promise<T>} test
  * @returns {Promise<T>} The test's result.

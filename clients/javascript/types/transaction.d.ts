@@ -1,18 +1,21 @@
-/** @typedef {import("./values.js").Data} Data */
-/** @typedef {import("./values.js").Keys} Keys */
 /** The time comes first so that receipts are stored side by side. */
 export function newId(): string;
 /** @type {(txn: Transaction) => [string[], string]} Returns the operations as JSON texts, and the label. */
 export let contentOf: (txn: Transaction) => [string[], string];
 /** @type {(txn: Transaction) => string | undefined} */
 export let labelOf: (txn: Transaction) => string | undefined;
+/** @type {(txn: Transaction, isUndone: (step: any) => boolean) => void} Removes operations of a block. */
+export let discard: (txn: Transaction, isUndone: (step: any) => boolean) => void;
+/** @type {(txn: Transaction, id: string, branches?: string[]) => Promise<import("./values.js").Commit>} */
+export let send: (txn: Transaction, id: string, branches?: string[]) => Promise<import("./values.js").Commit>;
 /** Operations that happen as a whole or not at all. From Client.txn(). */
 export class Transaction {
     /**
      * @param {Pick<import("./transport.js").Transport, "pages" | "callId"> &
      *   Partial<Pick<import("./transport.js").Transport, "commitNew">>} transport @param {string} idPrefix
+     * @param {(isOperation: boolean) => unknown} [accept] A block throws if it has ended, or returns the operation's step.
      */
-    constructor(transport: Pick<import("./transport.js").Transport, "pages" | "callId"> & Partial<Pick<import("./transport.js").Transport, "commitNew">>, idPrefix: string);
+    constructor(transport: Pick<import("./transport.js").Transport, "pages" | "callId"> & Partial<Pick<import("./transport.js").Transport, "commitNew">>, idPrefix: string, accept?: ((isOperation: boolean) => unknown) | undefined);
     id: string;
     /** @type {string | undefined} the timestamp at which get() and scan() read */
     snapshot: string | undefined;
@@ -108,6 +111,7 @@ export class Transaction {
     get empty(): boolean;
     /**
      * Commits at most once for the id. Rejects with Aborted, Refused, Unknown or Mixed.
+     * Inside a block, a transaction that writes is refused unless you commit it in outside().
      * @param {string} [id]
      */
     commit(id?: string | undefined): Promise<import("./values.js").Commit>;
@@ -115,3 +119,12 @@ export class Transaction {
 }
 export type Data = import("./values.js").Data;
 export type Keys = import("./values.js").Keys;
+/**
+ * A call is kept as JSON text.
+ */
+export type Listed = {
+    op: any;
+    key?: string;
+    typed?: boolean;
+    step?: any;
+};

@@ -10,16 +10,22 @@ export function alreadyCommitted(id: string, txid?: string | undefined): Refused
  * @property {import("./transport.js").Transport} transport
  * @property {string} idPrefix
  * @property {boolean} onePhase
- * @property {boolean} strict Whether transactions join only through Client.join().
+ * @property {Set<string>} adopted The databases of the adopted ORMs.
  * @property {Map<string, Database>} databases
  * @property {number} [timeLimitMs]
  * @property {import("./retry.js").RetryBudget} budget
  */
 /**
+ * @typedef {object} Lessons What an attempt of retry() leaves to the later ones.
+ * @property {boolean} [keepsLocks] Branches in MariaDB and MySQL begin at the level that keeps their locks.
+ * @property {boolean} [awaitsPrepares] The commit request does not overlap the prepares.
+ * @property {import("./atomic.js").Source[]} [early] These databases begin before the block runs.
+ */
+/**
  * @typedef {object} CommitHooks
  * @property {(hook: () => unknown) => void} afterCommit Runs the hook outside the block, once the commit is known.
  *   Hooks run in the order of their registration. An error of a hook becomes a process warning, and the rest still run.
- *   A hook is dropped if the callback of an inner transaction has registered it, and that transaction fails.
+ *   A hook is dropped if it was registered in an inner transaction or a savepoint that is rolled back.
  */
 /** @typedef {Transaction & CommitHooks} BlockTransaction */
 export const WITHIN_MS: 10000;
@@ -30,7 +36,11 @@ export class Unit {
     constructor(shared: Shared, withinMs?: number, timeLimitMs?: number | undefined);
     guard: Guard;
     /** @type {Part[]} */ parts: Part[];
-    /** @type {Map<string, import("./values.js").Branch>} Without onePhase, these come first. */ branches: Map<string, import("./values.js").Branch>;
+    savepoints: Savepoints;
+    /** @type {Set<Part>} In the order of their first statements. */ used: Set<Part>;
+    /** @type {Set<Part>} In the order of their first statements that lock or write. */ entered: Set<Part>;
+    /** @type {Map<object, string>} The database of each pool, connection or ORM that the block has. */ names: Map<object, string>;
+    /** @type {Lessons} */ lessons: Lessons;
     /** @type {Map<object, import("./orm/member.js").Member>} The joined transaction of each ORM. */ members: Map<object, import("./orm/member.js").Member>;
     /** @type {{source: object, handle: unknown} | undefined} The adopted transaction that began it. */ owner: {
         source: object;
@@ -40,17 +50,11 @@ export class Unit {
         error: unknown;
     } | undefined;
     /** @type {(() => void)[]} These are called when the outcome is known. */ atClose: (() => void)[];
-    /** Whether the parts are being committed or rolled back, or have been. */
-    ending: boolean;
-    /** Whether it has failed, or has ended before its callback. The rest of the callback must not commit on its own. */
-    interrupted: boolean;
-    /** Whether the commit request or the one-phase commit may have left. */
-    hasRequestedCommit: boolean;
-    /** Whether it is an attempt of retry(), which follows the sequence of its id and settles an unknown outcome. */
+    /** Whether it is an attempt of retry(), which settles an unknown outcome. */
     isRetried: boolean;
-    /** @type {Map<string, {identity: object, begun: Promise<{handle: unknown}>}>} Those that atomic() has begun. */
+    /** @type {Map<string, {driver: import("./atomic.js").Source, begun: Promise<{handle: unknown}>}>} Begun by atomic(). */
     sources: Map<string, {
-        identity: object;
+        driver: import("./atomic.js").Source;
         begun: Promise<{
             handle: unknown;
         }>;
@@ -70,18 +74,26 @@ export class Unit {
     shared: Shared;
     withinMs: number;
     watchdog: Watchdog;
+    /** Whether the parts are being committed or rolled back, or have been. */
+    get ending(): boolean;
+    /** Whether the commit request or the one-phase commit may have left. */
+    get hasRequestedCommit(): boolean;
+    /** A function that outlasts its time limit is still inside the block. */
+    get isRunning(): boolean;
+    /** @template T @param {() => T | Promise<T>} work The block's function. @returns {Promise<T>} */
+    run<T>(work: () => T | Promise<T>): Promise<T>;
     get txn(): Transaction & {
         afterCommit: (hook: () => unknown) => void;
     };
     /** The id, if the application has chosen it. */
     get chosenId(): string | undefined;
-    /**
-     * Refuses an id that has an outcome. In retry(), it resolves to the first id of the sequence that has none.
-     * @param {string} id @returns {Promise<string>}
-     */
-    lookUp(id: string): Promise<string>;
-    /** @param {string} id */
-    takeId(id: string): Promise<void>;
+    get hasUncheckedId(): boolean;
+    /** Finds the first attempt of the chosen id that has no outcome. It refuses an id that is committed or cancelled. */
+    lookUp(): Promise<void>;
+    /** @template {{id?: string} | undefined} T @param {T} result An error or a commit, which gets the chosen id. */
+    withOwnId<T_1 extends {
+        id?: string | undefined;
+    } | undefined>(result: T_1): T_1;
     get label(): string | undefined;
     /** Whether a statement of the unit can still wait for a lock. */
     get mayWait(): boolean;
@@ -97,25 +109,25 @@ export class Unit {
     /** @param {string} name */
     database(name: string): Database;
     /**
-     * @param {string} name @param {import("./dialects.js").Dialect} dialect
-     * @param {import("./drivers.js").Session} session
+     * @param {string} name @param {import("./dialects.js").Dialect} dialect @param {import("./drivers.js").Session} session
+     * @param {boolean} hasCompany @param {import("./tap.js").User} [link]
      */
-    add(name: string, dialect: import("./dialects.js").Dialect, session: import("./drivers.js").Session): Part;
+    add(name: string, dialect: import("./dialects.js").Dialect, session: import("./drivers.js").Session, hasCompany: boolean, link?: import("./tap.js").User | undefined): Part;
     /**
      * Runs the callback of an inner transaction. If that fails, so does the unit, even if its error is caught.
      * @template T @param {string} database @param {() => T | Promise<T>} work @returns {Promise<T>}
      */
-    runInner<T>(database: string, work: () => T | Promise<T>): Promise<T>;
+    runInner<T_2>(database: string, work: () => T_2 | Promise<T_2>): Promise<T_2>;
     /**
      * If this fails, call fail(). In any case, call close() afterwards.
-     * @param {AbortSignal} [signal] @param {string[]} [given] The order of the databases that have shown no statement.
+     * @param {AbortSignal} [signal]
      */
-    commit(signal?: AbortSignal | undefined, given?: string[] | undefined): Promise<void>;
+    commit(signal?: AbortSignal | undefined): Promise<void>;
     /**
      * Rolls back, and sets `failure`.
-     * @param {unknown} error
+     * @param {any} error @param {boolean} [interrupts] Whether to cancel the running statements first.
      */
-    fail(error: unknown): Promise<void>;
+    fail(error: any, interrupts?: boolean | undefined): Promise<void>;
     close(): void;
     /** Call this after the connections have been released, because a hook may need one. It never rejects. */
     runHooks(hooks?: (() => unknown)[]): Promise<void>;
@@ -131,18 +143,55 @@ export type Shared = {
     idPrefix: string;
     onePhase: boolean;
     /**
-     * Whether transactions join only through Client.join().
+     * The databases of the adopted ORMs.
      */
-    strict: boolean;
+    adopted: Set<string>;
     databases: Map<string, Database>;
     timeLimitMs?: number | undefined;
     budget: import("./retry.js").RetryBudget;
+};
+/**
+ * What an attempt of retry() leaves to the later ones.
+ */
+export type Lessons = {
+    /**
+     * Branches in MariaDB and MySQL begin at the level that keeps their locks.
+     */
+    keepsLocks?: boolean | undefined;
+    /**
+     * The commit request does not overlap the prepares.
+     */
+    awaitsPrepares?: boolean | undefined;
+    /**
+     * These databases begin before the block runs.
+     */
+    early?: ({
+        dialect: import("./dialects.js").Dialect;
+        identity: object;
+        open: () => Promise<import("./drivers.js").Session>;
+        /**
+         * Only a plain pool has this.
+         */
+        pool?: {
+            size: number;
+            template: import("./standin.js").Template;
+        } | undefined;
+        library?: "attached" | "knex" | undefined;
+        database: string;
+        orm: undefined; /** @type {Map<string, {driver: import("./atomic.js").Source, begun: Promise<{handle: unknown}>}>} Begun by atomic(). */
+    } | {
+        database: string;
+        identity: any;
+        orm: import("./orm/index.js").Orm;
+        pool: undefined;
+        library: undefined;
+    })[] | undefined;
 };
 export type CommitHooks = {
     /**
      * Runs the hook outside the block, once the commit is known.
      * Hooks run in the order of their registration. An error of a hook becomes a process warning, and the rest still run.
-     * A hook is dropped if the callback of an inner transaction has registered it, and that transaction fails.
+     * A hook is dropped if it was registered in an inner transaction or a savepoint that is rolled back.
      */
     afterCommit: (hook: () => unknown) => void;
 };
@@ -150,6 +199,7 @@ export type BlockTransaction = Transaction & CommitHooks;
 import { Refused } from "./errors.js";
 import { Guard } from "./guard.js";
 import { Part } from "./part.js";
+import { Savepoints } from "./savepoints.js";
 import { Watchdog } from "./watchdog.js";
 import { Transaction } from "./transaction.js";
 import { Database } from "./databases.js";

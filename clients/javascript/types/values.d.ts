@@ -99,6 +99,8 @@ export type Template = {
     overlapped?: string[];
     compound?: boolean;
     rest_ms?: number;
+    distant?: boolean;
+    keeps_locks?: boolean;
 };
 export type Branch = {
     branch: string;

@@ -29,6 +29,8 @@ IN_NODEJS='prisma|drizzle|kysely' IN_GO='gorm|sqlx|ent'
 servers_make
 show_lock_waits
 for db in "${databases[@]}"; do $db 'CREATE TABLE item (id varchar(60) PRIMARY KEY)'; done
+# The migration tools see only the schema public.
+ledger 'CREATE TABLE assent_journal (entry text COLLATE "C" PRIMARY KEY, name text NOT NULL)'
 databases_cluster c --datacenters 1
 ok 'the cluster starts' start_all || finish
 gateway_start

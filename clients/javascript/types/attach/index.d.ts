@@ -14,7 +14,8 @@ export function attachedDriverOf(database: string, source: unknown): import("../
 export function attach<P extends object, T extends object>(pool: P, build: (pool: P, forBlock: boolean) => T): T;
 /**
  * Returns an object that acts as the block's instance in code that a block calls, and as `instance` elsewhere. It is
- * for frameworks that inject one instance, such as NestJS. It finds the block by following calls and native promises.
+ * for frameworks that inject one instance, such as NestJS. It finds the block in the asynchronous context, which a
+ * shared queue can give to another request's work.
  * @template {object} T
  * @param {T} instance A result of attach(), or an instance that is derived from one.
  * @returns {T}

@@ -1,9 +1,9 @@
 export class PrismaBlocks {
     /**
      * @param {any} original The application's client. @param {any} pool @param {(pool: any) => any} build
-     * @param {import("./outside.js").Check} check
+     * @param {object} identity That of the pool's driver.
      */
-    constructor(original: any, pool: any, build: (pool: any) => any, check: import("./outside.js").Check);
+    constructor(original: any, pool: any, build: (pool: any) => any, identity: object);
     connect(): Promise<void>;
     /**
      * Rejects with Prisma's counterpart of a driver's error.

@@ -56,10 +56,6 @@ export type Terms = {
      */
     patienceMs: number;
     /**
-     * The name under which the guard notes the first statement.
-     */
-    database?: string | undefined;
-    /**
      * The block's isolation level.
      */
     level?: string | undefined;

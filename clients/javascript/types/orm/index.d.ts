@@ -25,10 +25,6 @@ export type Options = {
     isolationLevel?: string;
     deferrable?: unknown;
 };
-/**
- * Runs an implicit join.
- */
-export type AroundJoin = (unit: Unit, join: () => Promise<unknown>) => Promise<unknown>;
 export type OrmTransaction = {
     /**
      * An EntityManager of TypeORM, or a Transaction of Sequelize.
@@ -54,14 +50,17 @@ export type Orm = {
 };
 export type Hooks = {
     /**
+     * Is called before the ORM takes a connection for a transaction of its own.
+     */
+    admit: () => void;
+    /**
      * Is called when the ORM begins a transaction of its own.
      */
     newLink: (handle: unknown) => Link | undefined;
     /**
-     * Is called in place of transaction() with a callback.
+     *   Is called in place of transaction() with a callback.
      */
-    managed: (options: Options, callback: Callback, native: (body: Callback) => unknown, around?: AroundJoin) => unknown;
+    managed: (callback: Callback, native: (body: Callback) => unknown) => unknown;
 };
 export type Adapter = (source: any, hooks: Hooks) => Orm;
-import { Unit } from "../unit.js";
 import { Link } from "./link.js";

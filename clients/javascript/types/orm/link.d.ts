@@ -27,8 +27,9 @@ export class Link {
     /**
      * Call this just before the ORM begins the transaction.
      * @param {any} connection @param {() => Promise<any>} [connect] It opens another one outside the ORM's pool.
+     * @param {string} [level] The isolation level that the ORM sets.
      */
-    attach(connection: any, connect?: (() => Promise<any>) | undefined): void;
+    attach(connection: any, connect?: (() => Promise<any>) | undefined, level?: string | undefined): void;
     /** Call this after the ORM has begun the transaction, and before the application can write in it. */
     requireBegun(): void;
     /** Whether a transaction with several databases has ended with a mixed outcome. */

@@ -1,9 +1,9 @@
 export class Member extends Link {
     /**
-     * @param {import("../unit.js").Unit} unit @param {string} database @param {import("./index.js").Orm} orm
-     * @param {import("./index.js").Options} options @param {boolean} hasCompany
+     * @param {import("../unit.js").Unit} unit @param {object} source @param {string} database
+     * @param {import("./index.js").Orm} orm @param {import("./index.js").Options} options @param {boolean} hasCompany
      */
-    constructor(unit: import("../unit.js").Unit, database: string, orm: import("./index.js").Orm, options: import("./index.js").Options, hasCompany: boolean);
+    constructor(unit: import("../unit.js").Unit, source: object, database: string, orm: import("./index.js").Orm, options: import("./index.js").Options, hasCompany: boolean);
     /** @type {Promise<void>} */ closed: Promise<void>;
     /** @type {() => void} */ onConnection: () => void;
     options: import("./index.js").Options;

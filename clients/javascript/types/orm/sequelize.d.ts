@@ -5,4 +5,4 @@
  */
 export function withCls<T>(connections: Record<string, any>, work: () => T | Promise<T>): T | Promise<T>;
 /** @type {import("./index.js").Adapter} */
-export function sequelize(source: any, { newLink, managed }: import("./index.js").Hooks): import("./index.js").Orm;
+export function sequelize(source: any, { admit, newLink, managed }: import("./index.js").Hooks): import("./index.js").Orm;

@@ -1,8 +1,8 @@
 /** @typedef {Map<string, string | symbol>} Made The signature of the statement that has last made each setting. */
 export class LocalSettings {
-    /** @param {import("../unit.js").Unit} unit @param {string} database @param {import("../drivers.js").Session} session */
-    constructor(unit: import("../unit.js").Unit, database: string, session: import("../drivers.js").Session);
-    unit: import("../unit.js").Unit;
+    /** @param {import("../guard.js").Guard} guard @param {string} database @param {import("../drivers.js").Session} session */
+    constructor(guard: import("../guard.js").Guard, database: string, session: import("../drivers.js").Session);
+    guard: import("../guard.js").Guard;
     database: string;
     session: import("../drivers.js").Session;
     /**

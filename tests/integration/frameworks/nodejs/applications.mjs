@@ -210,6 +210,9 @@ testWith(
   ORMS,
   "synchronizing and dropping the schema leaves the sandbox's journal alone",
   async ({ ledger, shop }, id) => {
+    // The ORMs see only the schema public.
+    await sql(ledger.manager ?? ledger, `DROP SCHEMA IF EXISTS assent_internal CASCADE;
+      CREATE TABLE IF NOT EXISTS assent_journal (entry text COLLATE "C" PRIMARY KEY, name text NOT NULL)`);
     const cluster = await sandbox({
       ledger: `postgresql://app:sesame@/scratch?host=${process.env.WORK}/ledger`,
       shop: `mariadb://app:sesame@/scratch?socket=${process.env.WORK}/shop/socket`,

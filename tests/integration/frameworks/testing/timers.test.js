@@ -7,7 +7,7 @@ import { deletePayments, pools } from "./bank.js";
 
 test("a block commits, repeats and times out although the timers are fake", async () => {
   const cluster = await sandbox({ ledger: process.env.LEDGER_URL, shop: process.env.SHOP_URL });
-  const db = new Client(cluster.url, { onePhase: true, timeoutMs: 90_000 });
+  const db = new Client(cluster.url, { timeoutMs: 90_000 });
   let attempts = 0;
   async function insert({ ledger, shop }) {
     for (const each of [ledger, shop]) await each.query(`INSERT INTO payment VALUES ('${attempts}')`);
