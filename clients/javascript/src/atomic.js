@@ -1,11 +1,10 @@
 // Runs a block on the application's own connections, and commits it in all of them or in none.
 import { attachedDriverOf } from "./attach/index.js";
 import { eitherSignal, unlessAborted } from "./cancel.js";
-import { clearTimeout, setTimeout } from "./clock.js";
 import { recognizable } from "./conflicts.js";
 import { current, currentScope, runIn } from "./context.js";
 import { driverOf } from "./drivers.js";
-import { Aborted, AssentError, Mixed, invalid, requireKnown, withoutEffect } from "./errors.js";
+import { AssentError, Mixed, invalid, requireKnown, withoutEffect } from "./errors.js";
 import { ormOf } from "./orm/index.js";
 import { Member } from "./orm/member.js";
 import { withCls } from "./orm/sequelize.js";
@@ -50,8 +49,6 @@ import { checkedTimeLimit } from "./watchdog.js";
 /** @typedef {ReturnType<typeof driversOf>[0]} Source */
 
 const ISOLATION_LEVELS = ["read committed", "repeatable read", "serializable"];
-/** Nobody can see a cycle that leads through a pool, so a block that has a connection waits only briefly for another. */
-const POOL_WAIT_MS = 2000;
 
 /**
  * Returns the drivers in the order of their names, so that blocks cannot deadlock while they wait for pools.
@@ -150,20 +147,13 @@ async function beginAll(unit, drivers, options, hasCompany) {
 /** @type {WeakSet<Unit>} These blocks take no claim, because the block around them may hold the one that they need. */
 const independent = new WeakSet();
 
-/** @param {Unit} unit @param {string} database */
-function poolTimedOut(unit, database) {
-  unit.lessons.early = [...unit.sources.values()].map(({ driver }) => driver);
-  const message = `${database} has given the block no connection for ${POOL_WAIT_MS} ms; use retry(), or enlarge its pool`;
-  return new Aborted({ reason: "TIMED_OUT", message, repeatable: true });
-}
-
 /**
  * Begins a part of a running block.
  * @param {Unit} unit @param {Source} driver @param {string} [first] Its first statement.
  */
 async function beginLate(unit, driver, first) {
   const [wait, isFirst, { database, identity, pool }] = [new AbortController(), unit.sources.size === 0, driver];
-  let [timer, onConnection] = [/** @type {any} */ (undefined), () => clearTimeout(timer)];
+  let onConnection = () => {};
   if (isFirst) unit.firstConnection = new Promise((resolve) => (onConnection = () => resolve(undefined)));
   unit.joining.set(database, wait);
   try {
@@ -173,7 +163,7 @@ async function beginLate(unit, driver, first) {
       await unlessAborted(wait.signal, () => claimed);
     }
     if (!isFirst) await unlessAborted(wait.signal, async () => unit.firstConnection);
-    if (!isFirst) timer = setTimeout(() => wait.abort(poolTimedOut(unit, database)), POOL_WAIT_MS);
+    if (!isFirst) onConnection = unit.limitPoolWait(database, (error) => wait.abort(error));
     const options = { isolationLevel: unit.isolationLevel, signal: wait.signal };
     return await begin(unit, driver, true, options, onConnection, first).catch((error) => {
       unit.hasMissedConnection ||= !unit.ending && !isClosed(identity);

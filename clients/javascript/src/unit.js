@@ -1,6 +1,6 @@
 // A unit of work: the parts, keys and events that commit together, in one phase or in two.
 import { interrupt, unlessAborted } from "./cancel.js";
-import { monotonicMs } from "./clock.js";
+import { clearTimeout, monotonicMs, setTimeout } from "./clock.js";
 import { runIn } from "./context.js";
 import { Database } from "./databases.js";
 import { mysql } from "./dialects.js";
@@ -39,6 +39,7 @@ import { Watchdog } from "./watchdog.js";
 /** @typedef {Transaction & CommitHooks} BlockTransaction */
 
 export const WITHIN_MS = 10_000;
+const POOL_WAIT_MS = 2000;
 
 /** @type {WeakMap<object, Unit>} The unit of each `txn`. */
 export const units = new WeakMap();
@@ -287,6 +288,23 @@ export class Unit {
     const part = new Part(this, name, dialect, session, hasCompany, link);
     this.parts.push(part);
     return part;
+  }
+
+  /**
+   * Nobody can see a cycle that leads through a pool, so a unit that has a connection waits only briefly for another.
+   * @param {string} database @param {(error: Error) => void} expire @returns {() => void} Call it when the wait is over.
+   */
+  limitPoolWait(database, expire) {
+    const timer = setTimeout(() => {
+      const joined = [...this.members].filter(([, member]) => !this.sources.has(member.database));
+      this.lessons.early = [
+        ...[...this.sources.values()].map(({ driver }) => driver),
+        ...joined.map(([identity, { database, orm }]) => ({ database, identity, orm, pool: undefined, library: undefined })),
+      ];
+      const message = `${database} has given the block no connection for ${POOL_WAIT_MS} ms; use retry(), or enlarge its pool`;
+      expire(new Aborted({ reason: "TIMED_OUT", message, repeatable: true }));
+    }, POOL_WAIT_MS);
+    return () => clearTimeout(timer);
   }
 
   /**

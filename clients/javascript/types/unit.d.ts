@@ -114,6 +114,11 @@ export class Unit {
      */
     add(name: string, dialect: import("./dialects.js").Dialect, session: import("./drivers.js").Session, hasCompany: boolean, link?: import("./tap.js").User | undefined): Part;
     /**
+     * Nobody can see a cycle that leads through a pool, so a unit that has a connection waits only briefly for another.
+     * @param {string} database @param {(error: Error) => void} expire @returns {() => void} Call it when the wait is over.
+     */
+    limitPoolWait(database: string, expire: (error: Error) => void): () => void;
+    /**
      * Runs the callback of an inner transaction. If that fails, so does the unit, even if its error is caught.
      * @template T @param {string} database @param {() => T | Promise<T>} work @returns {Promise<T>}
      */
@@ -178,9 +183,9 @@ export type Lessons = {
         } | undefined;
         library?: "attached" | "knex" | undefined;
         database: string;
-        orm: undefined; /** @type {Map<string, {driver: import("./atomic.js").Source, begun: Promise<{handle: unknown}>}>} Begun by atomic(). */
+        orm: undefined;
     } | {
-        database: string;
+        database: string; /** @type {(() => void)[]} These are called when the outcome is known. */
         identity: any;
         orm: import("./orm/index.js").Orm;
         pool: undefined;

@@ -9,7 +9,7 @@ import { sequelize } from "./sequelize.js";
 import { typeorm } from "./typeorm.js";
 
 /** @typedef {(handle: any) => unknown} Callback */
-/** @typedef {{isolationLevel?: string, deferrable?: unknown}} Options */
+/** @typedef {{isolationLevel?: string}} Options */
 /**
  * @typedef {object} OrmTransaction
  * @property {any} handle An EntityManager of TypeORM, or a Transaction of Sequelize.
@@ -121,8 +121,7 @@ async function join({ unit, inside }, source, orm, options, callback) {
       throw unit.guard.forbid("a transaction of another client, or a second connection to one database,");
     }
     member = new Member(unit, source, adoption.database, orm, options, true);
-  } else if (options.deferrable && !member.options.deferrable) {
-    throw unit.guard.forbid("the option deferrable in a database that has already joined without it");
+    if (unit.parts.length > 0) member.limitWait();
   }
   return member.run(run, scope, inside.includes(source));
 }

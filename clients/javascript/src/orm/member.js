@@ -28,6 +28,15 @@ export class Member extends Link {
     this.before = (/** @type {string} */ sql, /** @type {unknown} */ values) => this.#settings?.before(sql, values);
     this.transaction = orm.create(this, options);
     this.begun = runIn(undefined, this.transaction.begin);
+    this.ready = this.begun;
+  }
+
+  /** Call this if the unit already has a connection. */
+  limitWait() {
+    this.ready = new Promise((resolve, reject) => {
+      this.onConnection = this.unit.limitPoolWait(this.database, reject);
+      this.begun.finally(this.onConnection).then(resolve, reject);
+    });
   }
 
   /**
@@ -37,7 +46,7 @@ export class Member extends Link {
    */
   run(callback, scope, isNested) {
     return this.unit.runInner(this.database, async () => {
-      await this.begun;
+      await this.ready;
       this.requireBegun();
       const call = () => callback(this.transaction.handle);
       return isNested || !this.#settings ? call() : this.#settings.during(scope, call);

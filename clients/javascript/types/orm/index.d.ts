@@ -23,7 +23,6 @@ export function txnOf(handle: object): import("../transaction.js").Transaction &
 export type Callback = (handle: any) => unknown;
 export type Options = {
     isolationLevel?: string;
-    deferrable?: unknown;
 };
 export type OrmTransaction = {
     /**

@@ -11,6 +11,9 @@ export class Member extends Link {
     before: (sql: string, values: unknown) => Promise<unknown> | undefined;
     transaction: import("./index.js").OrmTransaction;
     begun: Promise<void>;
+    ready: Promise<void>;
+    /** Call this if the unit already has a connection. */
+    limitWait(): void;
     /**
      * Runs the callback of a transaction() call.
      * @param {(handle: any) => unknown} callback @param {import("../context.js").Scope} scope That of the callback.

@@ -159,3 +159,21 @@ test("a cycle through pools ends after a short wait, and retry() then takes thos
     assert.ok(runs > 2 && runs <= 4);
     for (const id of ids) assert.deepEqual(await places(sources, id), ["ledger", "shop"]);
   }));
+
+test("a cycle through the pools of ORMs ends too", LIMIT, async () => {
+  const [sources, ids, both] = [await open("typeorm"), [randomUUID(), randomUUID()], Promise.withResolvers()];
+  let runs = 0;
+  db.adopt(sources);
+  const cross = (id, first, second) =>
+    db.retry({ [first]: sources[first] }, async (managers, txn) => {
+      await managers[first].query(insert(id));
+      if (++runs === 2) both.resolve();
+      await both.promise;
+      await db.join(txn, sources[second], (manager) => manager.query(insert(id)));
+    });
+  await Promise.all([cross(ids[0], "ledger", "shop"), cross(ids[1], "shop", "ledger")]);
+  await close(sources);
+  await withPools(1, async (pools) => {
+    for (const id of ids) assert.deepEqual(await places(pools, id), ["ledger", "shop"]);
+  });
+});
