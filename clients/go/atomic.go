@@ -7,14 +7,14 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/http"
-	"reflect"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"assent.example/assent/internal/branch"
 	"assent.example/assent/internal/postgresql"
+	"assent.example/assent/internal/rules"
 )
 
 // A prepare may continue for this long after the context has ended. Interrupting it closes the connection, which
@@ -24,89 +24,58 @@ const prepareGrace = 2 * time.Second
 // Databases maps the names of database participants to the application's own connections to them.
 type Databases map[string]Database
 
-// Database adapts a driver to [Client.Atomic]. [DB] and the package assentpgx provide implementations.
-type Database interface {
-	// Begin takes a connection and begins the branch. After an error, it holds no connection.
-	Begin(ctx context.Context, branch Branch, isolation sql.IsolationLevel) (BranchConn, error)
-}
-
-// BranchConn is a connection with a branch in progress. Only adapters need this interface.
-type BranchConn interface {
-	// Prepare prepares the branch and detaches it from the connection.
-	Prepare(ctx context.Context) error
-	// Rollback rolls the branch back, whether or not it is prepared.
-	Rollback(ctx context.Context) error
-	// Release returns the connection to its owner, or discards it if its state is uncertain.
-	Release()
-}
+// Database adapts a driver to [Client.Atomic]. [DB] and the package assentpgx provide the implementations.
+type Database interface{ branch.Database }
 
 // Block gives the function of [Client.Atomic] its database transactions, and collects its keys and events.
 // It is valid only until that function returns.
 type Block struct {
 	Ops
-	id    string
-	conns map[string]BranchConn
-	scope *scope
+	history
+	id       string      // that of this attempt
+	idKnown  atomic.Bool // The application has seen or chosen the id, and so may look up the outcome.
+	options  atomicOptions
+	lessons  *lessons
+	scope    *scope // It has the block's state.
+	watchdog *watchdog
+	running  context.Context // It ends when the function has returned.
 
-	watchdog      *watchdog // It is nil until all branches have begun.
-	hasLostConn   bool      // A rollback has failed.
-	hasMissedConn bool      // A begin has failed.
-
-	options     atomicOptions
-	isDeferred  bool // The choice between one and two phases follows the function.
-	databases   Databases
-	adding      sync.RWMutex // It is held while the running block gains a database or a branch.
+	adding      sync.RWMutex // It is held while the running block gains a database or a member.
+	given       Databases    // the argument of Atomic
+	databases   Databases    // It also has those of the inner blocks.
+	members     []*member    // The watchdog's mutex also guards it.
+	statements  int
 	innerBlocks atomic.Int32
+	endClaim    func()
 
-	running      context.Context // It ends when the function has returned.
-	entryFailure error           // A branch could not begin at its first use.
-	claims       []func()
-	takesClaims  bool // A block inside another takes none, because that one may hold the claim that it needs.
-	hasTurn      bool // It has a claim on each of its pools of one connection.
-	aheads       map[string]*ahead
-
-	entries    entries
-	isIDChosen bool
-	idKnown    atomic.Bool // The application has seen or chosen the id, and so may look up the outcome.
-	branches   map[string]*Branch
-	templates  map[string]*template
-	unused     map[string]spare // the names of the branches, until the first prepare
-	undecided  []string         // the databases that Atomic rolls back before it returns
-	sent       *request         // the commit request
-	unknown    bool             // The commit request has no outcome yet.
-	impaired   bool             // A name has said that a part of the cluster is unavailable.
+	hasLostConn   bool        // A rollback has failed.
+	hasMissedConn atomic.Bool // A begin has failed.
 }
 
 // ID returns the id under which the block will be committed. Calling it rules out a one-phase commit.
 func (b *Block) ID() string {
-	b.idKnown.Store(true)
+	if b.idKnown.Store(true); b.options.id != nil {
+		return *b.options.id
+	}
 	return b.id
 }
 
-// Conn returns the adapter's connection to a database. It panics if the block has no such database.
-// If the branch begins now and that fails, the result is a [FailedConn]. Applications use [Block.Tx] or assentpgx.Tx
-// instead.
-func (b *Block) Conn(database string) BranchConn {
-	conn, err := b.enter(b.running, database)
-	if conn == nil && err == nil {
-		panic(fmt.Sprintf("assent: the database %q is not among the block's databases", database))
+// Conn returns the adapter's connection to a database, or the error with which its branch has failed to begin. It
+// panics if the block has no such database. Applications use [Block.Tx] or assentpgx.Tx instead.
+func (b *Block) Conn(database string) (branch.Conn, error) {
+	m, err := b.enter(b.running, database)
+	if err != nil {
+		return nil, err
 	}
-	if b.scope.pools.noteAsked(database); err != nil {
-		return FailedConn{err}
-	}
-	b.entries.ask(database)
-	return conn
+	return m.conn, nil
 }
 
 type atomicOptions struct {
 	sql.TxOptions
-	id         *string
-	within     time.Duration
-	noWait     bool
-	firstBegan time.Time // It is set only in Retry.
+	id     *string
+	within time.Duration
+	noWait bool
 }
-
-func (o atomicOptions) isRetried() bool { return !o.firstBegan.IsZero() }
 
 func optionsOf(options []AtomicOption) atomicOptions {
 	o := atomicOptions{within: 10 * time.Second}
@@ -120,7 +89,8 @@ func optionsOf(options []AtomicOption) atomicOptions {
 type AtomicOption func(*atomicOptions)
 
 // WithID sets the transaction's id. If the id has already committed, Atomic does not commit the block again, and
-// returns [ErrRefused] with the reason ID_REUSED. If the id has aborted, Atomic returns that abort.
+// returns [ErrRefused] with the reason ID_REUSED, or with ID_TAKEN if that commit was in other databases. If the id has
+// been cancelled, Atomic returns that abort. After any other abort, the block runs as the next attempt of the id.
 func WithID(id string) AtomicOption { return func(o *atomicOptions) { o.id = &id } }
 
 // Within sets how long a prepared branch waits for the commit request before Assent rolls it back. The default is
@@ -137,7 +107,7 @@ func WithIsolation(level sql.IsolationLevel) AtomicOption {
 func ReadOnly() AtomicOption { return func(o *atomicOptions) { o.ReadOnly = true } }
 
 // NoWait makes Atomic return as soon as the commit is decided, before the databases have applied it. Atomic still
-// waits if it must keep the locks of a database that is not prepared, and that the block has entered before a writer.
+// waits if a [ReadOnly] block has taken a lock.
 func NoWait() AtomicOption { return func(o *atomicOptions) { o.noWait = true } }
 
 // Atomic begins a transaction in each database and calls block once. If block returns nil, its work commits in all
@@ -157,149 +127,116 @@ func NoWait() AtomicOption { return func(o *atomicOptions) { o.noWait = true } }
 //
 // With the context of a running block, Atomic joins that block and adds its databases to it. It then returns an empty
 // commit as soon as the function has returned, and its error also fails the outer block. To commit independently
-// instead, pass [Outside] of that context.
+// instead, pass [Outside] of that context. With any other context, Atomic is refused in the goroutine of a block.
 func (c *Client) Atomic(ctx context.Context, databases Databases, block func(context.Context, *Block) error,
 	options ...AtomicOption) (*Commit, error) {
 	if outer := scopeOf(ctx).runningBlock(); outer != nil {
 		return outer.join(ctx, c, databases, block, optionsOf(options))
 	}
-	return c.newBlock().run(ctx, databases, block, optionsOf(options))
-}
-
-func (c *Client) newBlock() *Block {
-	return &Block{Ops: Ops{client: c}, id: c.newID(), conns: map[string]BranchConn{}, branches: map[string]*Branch{},
-		templates: map[string]*template{}, unused: map[string]spare{}, aheads: map[string]*ahead{}}
-}
-
-func (b *Block) run(ctx context.Context, databases Databases, block func(context.Context, *Block) error,
-	o atomicOptions) (commit *Commit, err error) {
-	c, began := b.client, time.Now()
-	if err := checkBlock(databases, o); err != nil {
+	if err := checkIndependent(ctx); err != nil {
 		return nil, err
 	}
-	if o.id != nil {
-		if err := b.takeID(ctx, o); err != nil {
-			return nil, err
-		}
-	}
-	b.options, b.databases, b.isDeferred = o, databases, (c.OnePhase || o.ReadOnly) && databases.canDefer()
+	return c.newBlock(databases, optionsOf(options), newLessons(false)).run(ctx, block)
+}
 
+// checkIndependent precedes a block that does not join another.
+func checkIndependent(ctx context.Context) error {
+	if rehearsals.Load() > 0 {
+		return invalid("a block would commit while a test's transaction is open; pass it the context of RolledBack, " +
+			"or run it in a test that commits")
+	}
+	return checkCommit(ctx, "a block inside another cannot join it; pass it the outer block's context")
+}
+
+func (c *Client) newBlock(databases Databases, o atomicOptions, l *lessons) *Block {
+	b := &Block{id: c.newID(), options: o, lessons: l, given: databases, databases: databases, endClaim: func() {}}
+	if len(l.early) > 0 {
+		b.databases = maps.Clone(l.early)
+		maps.Copy(b.databases, databases)
+	}
+	b.Ops, b.scope = Ops{client: c, block: b}, c.newScope(b)
+	return b
+}
+
+func (b *Block) run(ctx context.Context, function func(context.Context, *Block) error) (commit *Commit, err error) {
+	if err := checkBlock(b.given, b.options); err != nil {
+		return nil, err
+	}
 	patient, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	stopGrace := func() bool { return false }
+	b.watch()
 	defer func() {
 		defer stopGrace()
-		if err = b.finish(ctx, err); commit != nil {
-			runHooks(ctx, b.scope.takeHooks())
+		if err = b.finish(ctx, commit, err); commit != nil {
+			runHooks(ctx, b.takeHooks())
 		}
 	}()
-	names := databases.eager()
-	b.takesClaims = scopeOf(ctx) != outside
-	if err := b.awaitTurn(ctx); err != nil {
-		return nil, err
-	} else if err := b.open(ctx, databases, names); err != nil {
-		return nil, err
+	if b.options.id != nil {
+		if err := b.takeID(ctx); err != nil {
+			return nil, err
+		}
 	}
-	b.watch(names, began, o.firstBegan)
-	b.scope = c.newScope(databases, false, b.routeOf)
-	b.scope.block = b
-	if err := b.watchdog.follow(ctx, func() error { return b.call(ctx, block) }); err != nil {
+	if err := b.watchdog.follow(ctx, func() error { return b.call(ctx, function) }); err != nil {
 		return nil, err
-	} else if b.watchdog.isDoomed() {
+	} else if b.watchdog.isDoomed() || ctx.Err() != nil {
 		return nil, b.cancelled(ctx)
 	} else if b.innerBlocks.Load() > 0 {
 		return nil, invalid("a block that has joined this one is still running; wait for it")
+	} else if err := b.checkOrphans(); err != nil {
+		return nil, err
 	}
-	b.sealed, names = true, slices.Sorted(maps.Keys(b.conns))
-	if len(names)+len(b.ops)+len(b.seen) == 0 && b.err == nil {
-		return &Commit{Databases: "committed"}, nil
+	if !b.idKnown.Load() {
+		b.id = b.client.newID() // For an old id, the gateway would first ask the coordinators about lost receipts.
 	}
-	if !b.idKnown.Load() && b.databases.canDefer() {
-		b.renewID()
-	}
-	if refusal := c.entrance.check(&b.Ops, b.id); refusal != nil && len(b.ops) > 0 {
+	if refusal := b.client.entrance.check(&b.Ops, b.id); refusal != nil && len(b.ops) > 0 {
 		return nil, refusal
 	}
 	stopGrace = context.AfterFunc(ctx, func() { time.AfterFunc(prepareGrace, cancel) })
-	if b.isDeferred {
-		return b.commitDeferred(ctx, patient, names, o)
-	}
-	return b.commitPrepared(ctx, patient, names, o)
+	return b.commit(ctx, patient)
 }
 
-// call runs the block's function. Afterwards, no branch begins any more.
-func (b *Block) call(ctx context.Context, block func(context.Context, *Block) error) (err error) {
-	defer b.client.noteGoroutine(ctx)()
+// call runs the block's function. Afterwards, the application can neither begin nor use a branch.
+func (b *Block) call(ctx context.Context, function func(context.Context, *Block) error) error {
 	var stop context.CancelFunc
 	b.running, stop = context.WithCancel(ctx)
+	defer stop()
+	for _, name := range b.eager(b.databases) {
+		if _, failure := b.open(ctx, name); failure != nil {
+			return failure
+		}
+	}
 	defer func() {
-		stop()
-		b.adding.Lock()
-		defer b.adding.Unlock()
-		if err == nil {
-			err = b.entryFailure
+		for _, m := range b.members {
+			if own, ok := m.conn.(*sqlConn); ok {
+				_ = own.tx.Rollback() // It sends nothing, and closes the rows that are still open.
+			}
 		}
 	}()
-	return b.scope.serve(ctx, func(ctx context.Context) error {
-		if err := block(ctx, b); err != nil {
-			return err
-		}
-		b.adding.RLock()
-		hasOnlyID, names := b.idKnown.Load() && len(b.conns)+len(b.ops)+len(b.seen) == 0, maps.Keys(b.databases)
-		b.adding.RUnlock()
-		if hasOnlyID { // The id gets an outcome only if something commits under it.
-			_, _ = b.enter(b.running, slices.Min(slices.Collect(names)))
-		}
-		return nil
+	b.scope.addRoutes(b.databases, b.routeOf)
+	return b.scope.serve(ctx, func(ctx context.Context) error { return function(ctx, b) }, func() {
+		stop()
+		b.adding.Lock() // This waits for a branch that is beginning.
+		defer b.adding.Unlock()
 	})
-}
-
-// open gets the names, unless that can wait, and begins the branches in these of the databases.
-func (b *Block) open(ctx context.Context, databases Databases, names []string) error {
-	for _, name := range names {
-		if b.isDeferred {
-			break
-		}
-		branch, err := b.client.takeName(ctx, nameKey{name, b.options.within})
-		if err != nil {
-			for _, earlier := range names[:slices.Index(names, name)] {
-				b.client.spares.keep(b.unused[earlier])
-			}
-			return err
-		}
-		b.unused[name] = branch
-		b.setBranch(name, branch)
-	}
-	if err := b.begin(ctx, databases, names, b.options); err != nil {
-		return err
-	}
-	b.entries.observe(b.conns, names)
-	return nil
 }
 
 func (b *Block) routeOf(name string) *route {
 	r := &route{isolation: b.options.Isolation}
-	attach := func(conn BranchConn) {
-		own := conn.(*sqlConn)
-		r.tx, r.server, r.branch, r.xa = own.tx, own.server, own, own.xa
-	}
-	if conn, ok := b.conns[name]; ok {
-		attach(conn)
-		return r
-	}
 	var isAttached atomic.Bool
 	r.enter = func(ctx context.Context) error {
 		if isAttached.Load() {
 			return nil
+		} else if r.hasEnded() {
+			return r.refuseLate()
 		}
-		conn, err := b.enterFor(ctx, name)
+		m, err := b.enter(ctx, name)
 		if err != nil {
-			return err
+			return cmp.Or(ctx.Err(), err)
 		}
 		return r.whileOpen(func() error {
-			if r.tx == nil {
-				attach(conn)
-				r.connector.pool.holders.Add(1)
+			if own := m.conn.(*sqlConn); r.tx == nil {
+				r.tx, r.server, r.branch, r.xa = own.tx, own.server.Load, own, m.xa != nil
 				isAttached.Store(true)
 			}
 			return nil
@@ -308,169 +245,33 @@ func (b *Block) routeOf(name string) *route {
 	return r
 }
 
-// renewID dates the id from the commit. For an old one, the gateway would first ask the coordinators about lost receipts.
-func (b *Block) renewID() {
-	b.id = b.client.newID()
-}
-
-func (b *Block) setBranch(database string, name spare) {
-	name.Prepare = name.PrepareFor(b.id)
-	b.branches[database], b.templates[database] = &name.Branch, name.template
-	b.impaired = b.impaired || name.impaired
-}
-
-func (b *Block) planOf(database string) branchPlan {
-	return branchPlan{b.templates[database], b.id, b.client}
-}
-
-// leave exempts databases from the rollback.
-func (b *Block) leave(names ...string) {
-	b.undecided = slices.DeleteFunc(b.undecided, func(name string) bool { return slices.Contains(names, name) })
-}
-
-// reclaim undoes leave.
-func (b *Block) reclaim(names ...string) {
-	b.leave(names...)
-	b.undecided = append(b.undecided, names...)
-}
-
-// commitPrepared commits in two phases. The context patient ends prepareGrace later than ctx.
-func (b *Block) commitPrepared(ctx, patient context.Context, names []string, o atomicOptions) (*Commit, error) {
-	all := Ops{ops: slices.Clone(b.ops), seen: b.seen, label: b.label, err: b.err}
-	own, listed := len(all.ops), b.entries.sorted(names)
-	for _, name := range listed {
-		all.Branch(b.branches[name].Name)
-		b.watchdog.change(func() { b.watchdog.conns[name].Branch = b.branches[name].Name })
-	}
-	r, err := all.request(b.id, o.noWait)
-	if err != nil {
-		return nil, err
-	}
-	r.prefer("assent-next")
-	if !b.isIDChosen {
-		r.prefer("assent-generated-id")
-	}
-	if err := b.preflight(ctx, o.within); err != nil {
-		return nil, err
-	}
-	b.unused = nil
-	p := &prepares{block: b}
-	defer p.wait()
-	// A failed prepare must leave an id of the application unused.
-	if err := p.start(ctx, patient, names, o.id == nil); err != nil {
-		return nil, err
-	} else if !b.watchdog.seal() {
-		return nil, b.cancelled(ctx)
-	}
-	r.within, r.first = o.within, time.Now()
-	commit, err := b.decide(ctx, patient, r, p, names)
-	if b.unknown && o.isRetried() && ctx.Err() == nil {
-		if commit, err = b.settle(ctx, r, err); errors.Is(err, ErrAborted) {
-			b.reclaim(names...)
-		}
-		r.first = time.Now()
-	}
-	if err != nil {
-		return nil, err
-	}
-	for i, next := range r.next {
-		if next != nil && next.Template != nil && len(r.next) == len(names) {
-			b.client.spares.keep(b.client.receive(nameKey{listed[i], o.within}, *next))
-		}
-	}
-	if !o.noWait {
-		if err := b.client.confirm(ctx, r, commit); err != nil {
-			return nil, err
-		}
-	}
-	commit.Results = commit.Results[:min(len(commit.Results), own)]
-	return commit, nil
-}
-
-// preflight fails if the block's operations cannot commit now.
-func (b *Block) preflight(ctx context.Context, within time.Duration) error {
-	if !b.impaired || len(b.ops)+len(b.seen) == 0 {
-		return nil
-	}
-	put, err := b.request(b.id, false)
-	if err != nil {
-		return err
-	}
-	r := &request{method: http.MethodPost, path: "/v1/preflight", body: put.body, within: within}
-	if err = b.client.call(ctx, r, &struct{}{}); ctx.Err() != nil {
-		return b.cancelled(ctx)
-	}
-	return err
-}
-
-// decide sends the commit request. Its answer is the outcome, whatever an overlapped prepare reports, unless
-// PostgreSQL has rejected one.
-func (b *Block) decide(ctx, patient context.Context, r *request, p *prepares, names []string) (*Commit, error) {
-	b.leave(names...)
-	b.sent, r.caller = r, ctx
-	var commit *Commit
-	var err error
-	var isAnswered atomic.Bool
-	waiting, stop := context.WithCancel(patient)
-	go func() { // Until this request arrives, the branches keep their locks.
-		defer stop()
-		commit, err = b.client.callTxn(context.WithoutCancel(ctx), r)
-		isAnswered.Store(true)
-	}()
-	var rejected *prepare
-	select {
-	case <-waiting.Done():
-	case rejected = <-p.rejected:
-	}
-	p.wait()
-	b.watchdog.stop()
-	switch rejected = cmp.Or(rejected, p.rejection()); {
-	case rejected != nil:
-		b.reclaim(names...)
-		failure := b.rollBack(ctx, b.prepareFailed(rejected.database, rejected.err))
-		if len(b.ops)+len(b.seen) > 0 {
-			<-waiting.Done() // A retry would meet the locks on the keys.
-		}
-		return nil, failure
-	case !isAnswered.Load():
-		b.unknown = true
-		return nil, b.failure(ErrUnknown, "CONNECTION", "the context ended before the commit was answered", ctx.Err())
-	case err == nil:
-		return commit, nil
-	}
-	b.client.entrance.hear(&b.Ops, err)
-	if hasReason(err, "MAP_CHANGED") {
-		b.client.spares.clear()
-	}
-	// If the id has aborted, or the only copy of the request was refused, no participant may ever see the branches.
-	if !r.inDoubt && !errors.Is(err, ErrUnknown) && !errors.Is(err, ErrMixed) || errors.Is(err, ErrAborted) {
-		b.reclaim(names...)
-	}
-	if b.unknown = r.sent && errors.Is(err, ErrUnknown); b.unknown || errors.Is(err, ErrMixed) {
-		return nil, err
-	}
-	return nil, p.explain(err)
-}
-
-// finish releases the connections, and returns the error for the caller.
-func (b *Block) finish(ctx context.Context, err error) error {
-	b.adding.Lock()
-	defer b.adding.Unlock()
-	b.dropAheads()
-	isAbandoned := b.watchdog != nil && !b.watchdog.isSealed
+// finish releases the connections, gives the block its answer, and returns the error for the caller.
+func (b *Block) finish(ctx context.Context, commit *Commit, err error) error {
 	err = b.explainInterrupt(ctx, b.rollBack(ctx, err))
-	for name, conn := range b.conns {
-		own, ok := conn.(*sqlConn)
-		if ok && own.keepsWrites && err != nil && !b.unknown && !errors.Is(err, ErrMixed) {
-			err = b.mixed("NOT_TRANSACTIONAL", name, errKeptWrites, err)
+	isUnknown := b.scope.is(stateRequested) && errors.Is(err, ErrUnknown)
+	for _, m := range b.members {
+		if m.xa != nil && m.xa.keepsWrites && err != nil && !isUnknown && !errors.Is(err, ErrMixed) {
+			err = b.mixed("NOT_TRANSACTIONAL", m.Database, errKeptWrites, err)
 		}
-		if ok && isAbandoned && own.xa && !own.clean && own.server == nil && own.session.mark != 0 {
-			own.EndSession() // The driver has only closed its socket, as after its readTimeout. See onBranch.
-		}
-		conn.Release()
+		m.conn.Release()
 	}
-	for _, end := range b.claims {
-		end()
+	switch b.endClaim(); {
+	case commit != nil:
+		b.scope.move(stateCommitted)
+	case errors.Is(err, ErrMixed):
+		b.scope.move(stateMixed)
+	case isUnknown:
+		b.scope.move(stateUnknown)
+	default:
+		b.scope.move(stateFailed)
+	}
+	// The application's id names all of its attempts.
+	if own, ok := err.(*Error); ok && b.options.id != nil && own.ID != "" && own.ID == b.id {
+		named := *own
+		named.ID = *b.options.id
+		return &named
+	} else if commit != nil && commit.ID != "" {
+		commit.ID = b.ID()
 	}
 	return err
 }
@@ -480,8 +281,8 @@ func checkBlock(databases Databases, o atomicOptions) error {
 	switch {
 	case len(names) == 0:
 		return invalid("an atomic block needs a database; for keys alone, use Txn or Run")
-	case o.ReadOnly && !databases.canDefer():
-		return invalid("ReadOnly needs databases from DB or from the package assentpgx")
+	case o.id != nil && rules.AttemptSuffix.MatchString(*o.id):
+		return invalid("the suffix of the id %q is reserved for later attempts; pass the id without it", *o.id)
 	case o.within <= 0:
 		return invalid("the time given to Within must be positive")
 	}
@@ -494,9 +295,11 @@ func checkBlock(databases Databases, o atomicOptions) error {
 	for i, name := range names {
 		if databases[name] == nil {
 			return invalid("the database %s is nil", name)
+		} else if remedy := databases[name].Check(); remedy != nil {
+			return invalid("Assent cannot see the statements in %s, so one could commit separately; %v", name, remedy)
 		}
 		for _, earlier := range names[:i] {
-			if reflect.ValueOf(databases[name]).Comparable() && databases[name] == databases[earlier] {
+			if databases[name] == databases[earlier] {
 				return invalid("%s and %s have the same connection; each database needs its own", earlier, name)
 			}
 		}
@@ -516,9 +319,6 @@ func (b *Block) mixed(reason, database string, why, cause error) *Error {
 }
 
 func (b *Block) prepareFailed(name string, err error) *Error {
-	if errors.Is(err, sql.ErrTxDone) {
-		err = fmt.Errorf("the block must not call Commit or Rollback: %w", err)
-	}
 	return b.failure(ErrAborted, "PREPARE_FAILED", "cannot prepare the transaction in "+name, err)
 }
 
@@ -528,18 +328,19 @@ func (b *Block) rollBack(ctx context.Context, cause error) error {
 	b.watchdog.stop()
 	result := cause
 	// The others need not wait for the rest of a session in MySQL.
-	slices.SortStableFunc(b.undecided, func(x, y string) int { return cmp.Compare(b.planOf(x).rest(), b.planOf(y).rest()) })
-	for _, name := range b.undecided {
+	rests := func(m *member) int { return count(m.template != nil && m.template.RestMs > 0) }
+	for _, m := range slices.SortedStableFunc(slices.Values(b.members), func(x, y *member) int { return rests(x) - rests(y) }) {
+		if m.isLeft || m.isRolledBack {
+			continue
+		}
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), b.client.timeout/3)
-		if err := b.conns[name].Rollback(ctx); errors.Is(err, postgresql.ErrEnded) {
-			result = b.mixed("TRANSACTION_ENDED", name, err, cause)
-		} else if unused, ok := b.unused[name]; ok && err == nil {
-			b.client.spares.keep(unused)
+		if err := m.conn.Rollback(ctx); errors.Is(err, postgresql.ErrEnded) {
+			result = b.mixed("TRANSACTION_ENDED", m.Database, err, cause)
 		} else if err != nil {
 			b.hasLostConn = true
 		}
+		m.isRolledBack = true
 		cancel()
 	}
-	b.undecided = nil
 	return result
 }

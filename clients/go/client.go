@@ -38,7 +38,7 @@ type Config struct {
 type Client struct {
 	// OnePhase lets [Client.Atomic] commit without Assent if the block writes to at most one database, has no keys,
 	// events or other operations, and neither sets nor reads its id. Such a commit has no outcome to look up.
-	// Set the field before you use the client.
+	// It is true by default. Set it to false before you use the client, to commit every block through Assent.
 	OnePhase bool
 	// Combine allows the gateway to commit transactions in groups. Set the field before you use the client.
 	Combine bool
@@ -55,8 +55,6 @@ type Client struct {
 	spares   spares
 	budget   retryBudget
 
-	sites     sync.Map // a *site for each database
-	dialects  sync.Map // a dialect for each database
 	lastNames sync.Map // the gateway's last *template for each nameKey
 	warned    sync.Map // the warnings that are not needed again
 	nextTries sync.Map // for each database, the time.Time until which no first name is requested
@@ -66,6 +64,7 @@ type Client struct {
 // It does not connect yet.
 func NewClient(url string, config Config) (*Client, error) {
 	c := &Client{
+		OnePhase: true,
 		token:    strings.TrimSpace(config.Token),
 		timeout:  cmp.Or(config.Timeout, 30*time.Second),
 		idPrefix: config.IDPrefix,
@@ -126,12 +125,13 @@ func (c *Client) callTxn(ctx context.Context, r *request) (*Commit, error) {
 	}
 	var answer struct {
 		commitJSON
-		Next []*offer
+		Next        []*offer
+		CommittedIn []string `json:"committed_in"`
 	}
 	if err := c.call(ctx, r, &answer); err != nil {
 		return nil, err
 	}
-	r.next = answer.Next
+	r.next, r.committedIn = answer.Next, answer.CommittedIn
 	return answer.commit(), nil
 }
 

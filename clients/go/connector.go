@@ -1,13 +1,15 @@
 package assent
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"database/sql/driver"
 	"hash/maphash"
 	"io"
-	"sync"
 	"sync/atomic"
+
+	"assent.example/assent/internal/postgresql"
 )
 
 // Open is like [sql.Open], but returns a database as [OpenDB] does.
@@ -21,9 +23,15 @@ func Open(driverName, dataSourceName string) (*sql.DB, error) {
 	if !ok {
 		return OpenDB(namedSource{probe.Driver(), dataSourceName}), nil
 	}
-	source, err := opener.OpenConnector(dataSourceName)
+	batching := ""
+	if packageOf(opener) == mysqlDriver {
+		batching = withBatches(dataSourceName)
+	}
+	source, err := opener.OpenConnector(cmp.Or(batching, dataSourceName))
 	if err != nil {
 		return nil, err
+	} else if batching != "" {
+		source = SingleStatements(source)
 	}
 	return OpenDB(source), nil
 }
@@ -33,8 +41,7 @@ func Open(driverName, dataSourceName string) (*sql.DB, error) {
 // ent, and to [DB]. The caller configures and closes it as usual.
 //
 // A statement returns [ErrRefused] if its block has ended, or does not include this database. So does a statement
-// that the block's own goroutine sends without the block's context, except for a SELECT that takes no locks in an
-// atomic block. [Outside] exempts a statement.
+// that the block's own goroutine sends without the block's context. [Outside] exempts a statement.
 func OpenDB(source driver.Connector) *sql.DB {
 	c := &connector{source: source, seed: maphash.MakeSeed()}
 	c.pool = newServerPool(sql.OpenDB(c), source)
@@ -46,8 +53,9 @@ type connector struct {
 	source driver.Connector
 	pool   *serverPool
 
-	snapshots  atomic.Int32 // the running snapshots
-	goroutines sync.Map     // the route of each goroutine that runs a block
+	pooler  postgresql.Pooler
+	version atomic.Value // the server's, as a string, if the driver is not a known one
+	batches atomic.Int32 // It says whether a request to MariaDB or MySQL can have several statements.
 
 	seed  maphash.Seed
 	valid [1024]atomic.Uint64 // the hashes of some queries that the server has prepared in a block
@@ -75,24 +83,6 @@ func (c *connector) Close() error {
 		return closer.Close()
 	}
 	return err
-}
-
-// checkWithoutContext refuses a statement that a block sends without its context, because it would commit alone. The
-// goroutine never makes a statement join. Identifying it takes microseconds, which plain reads are spared.
-func (c *connector) checkWithoutContext(query string) error {
-	if c.pool.blocks.Load() == 0 {
-		return nil
-	}
-	mayRun := func() bool { return isPlainRead(query) && !c.pool.isHeldByBlocks() }
-	if c.snapshots.Load() == 0 && mayRun() {
-		return nil
-	}
-	if found, ok := c.goroutines.Load(goroutineID()); ok {
-		if r := found.(*route); r.scope.isSnapshot || !mayRun() {
-			return r.refuse("a statement lacks the block's context; pass it, or pass assent.Outside(ctx) for separate work")
-		}
-	}
-	return nil
 }
 
 type namedSource struct {

@@ -23,7 +23,7 @@ type serverPool struct {
 	front   *sql.DB // the application's pool
 	servers *sql.DB // It opens the server connections, and queues the requests beyond the limit.
 	blocks  atomic.Int32
-	holders atomic.Int32 // So many of the blocks have a connection.
+	dialing atomic.Int32 // So many server connections are being opened.
 
 	mutex  sync.Mutex // database/sql may hold its own lock when it calls a method that takes this one.
 	parked map[*lease]bool
@@ -46,7 +46,9 @@ type lease struct {
 }
 
 func newServerPool(front *sql.DB, source driver.Connector) *serverPool {
-	return &serverPool{front: front, servers: sql.OpenDB(serverConnector{source}), parked: map[*lease]bool{}}
+	p := &serverPool{front: front, parked: map[*lease]bool{}}
+	p.servers = sql.OpenDB(serverConnector{source, p})
+	return p
 }
 
 // resume takes the lease's own server connection, and reports whether it has one.
@@ -150,12 +152,6 @@ func closeAll(conns []*sql.Conn) {
 func (p *serverPool) isFull() bool {
 	stats := p.servers.Stats()
 	return stats.MaxOpenConnections > 0 && stats.InUse >= stats.MaxOpenConnections
-}
-
-// isHeldByBlocks reports whether blocks hold all connections, so that a block would wait forever for a second one.
-func (p *serverPool) isHeldByBlocks() bool {
-	limit := p.servers.Stats().MaxOpenConnections
-	return limit > 0 && int(p.holders.Load()) >= limit
 }
 
 // countBlock counts a block that begins or ends.

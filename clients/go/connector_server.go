@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql/driver"
 	"fmt"
+	"io"
 	"sync"
 	"sync/atomic"
 )
@@ -16,9 +17,14 @@ type contextConn interface {
 	driver.QueryerContext
 }
 
-type serverConnector struct{ driver.Connector }
+type serverConnector struct {
+	driver.Connector
+	pool *serverPool
+}
 
 func (s serverConnector) Connect(ctx context.Context) (driver.Conn, error) {
+	s.pool.dialing.Add(1)
+	defer s.pool.dialing.Add(-1)
 	conn, err := s.Connector.Connect(ctx)
 	if err != nil {
 		return nil, err
@@ -28,7 +34,9 @@ func (s serverConnector) Connect(ctx context.Context) (driver.Conn, error) {
 		_ = conn.Close()
 		return nil, invalid("the driver's %T lacks methods with a context; use pgx, lib/pq or go-sql-driver/mysql", conn)
 	}
-	return &serverConn{contextConn: modern, types: sync.OnceValue(func() *typeMap { return typeMapOf(conn) })}, nil
+	_, isSingle := s.Connector.(singleStatements)
+	return &serverConn{contextConn: modern, allowsOneStatement: isSingle, pgConn: pgConnOf(conn),
+		types: sync.OnceValue(func() *typeMap { return typeMapOf(conn) })}, nil
 }
 
 // serverConn is a driver's connection.
@@ -36,8 +44,10 @@ type serverConn struct {
 	contextConn
 	opener    *lease      // the first lease that has had it, with which it ages
 	isRetired atomic.Bool // It must not be used again.
-	kill      string      // the statement that ends its session, once it has had an XA branch
+	pgConn    pgConn      // It is nil unless the driver is pgx.
 	types     func() *typeMap
+
+	allowsOneStatement bool // The application must not use the option for several statements.
 
 	mutex     sync.Mutex
 	abandoned []driver.Stmt // The application has closed these statements while another lease had the connection.
@@ -82,6 +92,27 @@ func (s *serverConn) Ping(ctx context.Context) error {
 		return pinger.Ping(ctx)
 	}
 	return nil
+}
+
+// values runs a query of the package, and returns all values of its first result, also after an error.
+func (s *serverConn) values(ctx context.Context, query string) (values []string, err error) {
+	rows, err := s.contextConn.QueryContext(ctx, query, nil)
+	if err != nil {
+		return nil, err
+	}
+	row := make([]driver.Value, len(rows.Columns()))
+	for err = rows.Next(row); err == nil; err = rows.Next(row) {
+		for _, value := range row {
+			if bytes, ok := value.([]byte); ok {
+				value = string(bytes)
+			}
+			values = append(values, fmt.Sprint(value))
+		}
+	}
+	if closing := rows.Close(); err == io.EOF {
+		err = closing
+	}
+	return values, err
 }
 
 func (s *serverConn) abandon(stmt driver.Stmt) {

@@ -23,8 +23,14 @@ func (c *routedConn) PrepareContext(ctx context.Context, query string) (_ driver
 	s, pool := &routedStmt{conn: c, query: query, inputs: -1}, c.connector.pool
 	if c.session != nil {
 		err = c.session.prepare(ctx, s)
+	} else if c.branch != nil {
+		if err = c.branch.admit(ctx, query); err == nil {
+			_, err = s.onServer(ctx)
+		}
 	} else if pool.resume(&c.lease) || pool.blocks.Load() == 0 && !pool.isFull() {
-		_, err = onServer(ctx, c, nil, func([]driver.NamedValue) (driver.Stmt, error) { return s.onServer(ctx) })
+		_, err = onServer(ctx, c, nil, func(ctx context.Context, _ []driver.NamedValue) (driver.Stmt, error) {
+			return s.onServer(ctx)
+		})
 	}
 	if err != nil {
 		return nil, err
@@ -48,7 +54,10 @@ func (s *routedStmt) onServer(ctx context.Context) (driver.Stmt, error) {
 }
 
 func (s *routedStmt) ExecContext(ctx context.Context, args []driver.NamedValue) (driver.Result, error) {
-	return send(ctx, s.conn, s.query, args, s.execInBlock, func(args []driver.NamedValue) (driver.Result, error) {
+	if s.conn.needsRows(s.query) {
+		return discarded(s.QueryContext(ctx, args))
+	}
+	return send(ctx, s.conn, s.query, args, s.execInBlock, func(ctx context.Context, args []driver.NamedValue) (driver.Result, error) {
 		stmt, err := s.onServer(ctx)
 		if err != nil {
 			return nil, err
@@ -86,7 +95,7 @@ func (s *routedStmt) queryInBlock(ctx context.Context, tx *sql.Tx, query string,
 }
 
 func (s *routedStmt) QueryContext(ctx context.Context, args []driver.NamedValue) (driver.Rows, error) {
-	return send(ctx, s.conn, s.query, args, s.queryInBlock, func(args []driver.NamedValue) (driver.Rows, error) {
+	return send(ctx, s.conn, s.query, args, s.queryInBlock, func(ctx context.Context, args []driver.NamedValue) (driver.Rows, error) {
 		stmt, err := s.onServer(ctx)
 		if err != nil {
 			return nil, err

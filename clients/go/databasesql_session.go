@@ -1,7 +1,6 @@
 package assent
 
 import (
-	"cmp"
 	"context"
 	"database/sql"
 	"database/sql/driver"
@@ -10,29 +9,23 @@ import (
 	"net"
 	"reflect"
 	"strings"
-	"sync"
 	"time"
 
-	"assent.example/assent/internal/postgresql"
+	"assent.example/assent/internal/branch"
 	"assent.example/assent/internal/rules"
 )
 
 const (
-	killTimeout    = 10 * time.Second
-	cachedSessions = 512
+	killTimeout = 10 * time.Second
 	// The server's clock and this one may drift apart by one part in so many.
 	driftParts = 1000
+
+	pgxDriver   = "github.com/jackc/pgx/v5/stdlib"
+	pqDriver    = "github.com/lib/pq"
+	mysqlDriver = "github.com/go-sql-driver/mysql"
 )
 
-// sessionID identifies the server's end of a connection. Either number is 0 if it is unknown.
-type sessionID struct {
-	number uint64
-	mark   uint64 // docs/internals/deadlocks.md explains it.
-}
-
-func (s sessionID) kill(what string) string {
-	return fmt.Sprintf(rules.KillMarked, what, fmt.Sprint(s.mark))
-}
+func packageOf(value any) string { return reflect.Indirect(reflect.ValueOf(value)).Type().PkgPath() }
 
 // pgConn is the part of pgx's pgconn.PgConn that another goroutine may use.
 type pgConn interface {
@@ -41,116 +34,82 @@ type pgConn interface {
 	Conn() net.Conn
 }
 
-// sessionCache remembers the sessions of the drivers that do not. A pool does not say when it closes a connection, so
-// the cache drops those that were not used during a whole generation.
-type sessionCache struct {
-	mutex        sync.Mutex
-	young, older map[any]sessionID
-}
-
-func (s *sessionCache) get(conn any) sessionID {
-	s.mutex.Lock()
-	id, isYoung := s.young[conn]
-	if !isYoung {
-		id = s.older[conn]
-	}
-	if s.mutex.Unlock(); !isYoung && id.number != 0 {
-		s.put(conn, id)
-	}
-	return id
-}
-
-func (s *sessionCache) put(conn any, id sessionID) {
-	s.mutex.Lock()
-	defer s.mutex.Unlock()
-	if s.young == nil || len(s.young) == cachedSessions {
-		s.older, s.young = s.young, map[any]sessionID{}
-	}
-	s.young[conn] = id
-}
-
-// identify takes the number of the session from pgx or lib/pq, and the batcher from the driver for MySQL. It
-// must be called in the function of Conn.Raw.
-func (c *sqlConn) identify(actual any) {
-	conn := reflect.ValueOf(actual)
-	if conn.Kind() != reflect.Pointer || conn.Elem().Kind() != reflect.Struct {
-		return
-	}
-	c.physical = cmp.Or(c.physical, actual)
-	switch wrapper := actual.(type) {
+// innermost returns the driver's own connection, if its wrappers reveal it.
+func innermost(conn driver.Conn) driver.Conn {
+	switch wrapper := conn.(type) {
 	case interface{ Raw() driver.Conn }:
-		c.identify(wrapper.Raw())
+		return innermost(wrapper.Raw())
 	case interface{ Unwrap() driver.Conn }:
-		c.identify(wrapper.Unwrap())
+		return innermost(wrapper.Unwrap())
 	}
-	switch conn.Elem().Type().PkgPath() {
-	case "github.com/jackc/pgx/v5/stdlib":
-		for _, name := range []string{"Conn", "PgConn"} {
-			if method := conn.MethodByName(name); method.IsValid() && method.Type().NumIn() == 0 {
-				conn = method.Call(nil)[0]
-			}
-		}
-		if c.pgConn, _ = conn.Interface().(pgConn); c.pgConn != nil {
-			c.session.number = uint64(c.pgConn.PID())
-		}
-	case "github.com/go-sql-driver/mysql":
-		c.batcher = batcherOf(conn.Elem())
-	case "github.com/lib/pq":
+	return conn
+}
+
+// pgConnOf returns nil unless the driver is pgx.
+func pgConnOf(conn driver.Conn) pgConn {
+	found, _ := callMethods(innermost(conn), "Conn", "PgConn").(pgConn)
+	return found
+}
+
+// processID returns the number that PostgreSQL or a pooler has announced, or 0. lib/pq has no method for it.
+func (s *serverConn) processID() uint64 {
+	if s.pgConn != nil {
+		return uint64(s.pgConn.PID())
+	} else if conn := innermost(s.contextConn); packageOf(conn) == pqDriver {
 		for _, name := range []string{"pid", "processID"} {
-			if field := conn.Elem().FieldByName(name); field.CanInt() {
-				c.session.number = uint64(uint32(field.Int()))
+			if field := reflect.Indirect(reflect.ValueOf(conn)).FieldByName(name); field.CanInt() {
+				return uint64(uint32(field.Int()))
 			}
 		}
 	}
+	return 0
 }
 
-// takeMark asks MariaDB or MySQL once for each physical connection.
-func (c *sqlConn) takeMark(ctx context.Context) error {
-	if !c.xa || c.session.mark != 0 || c.physical == nil || c.site == nil {
-		return nil
-	}
-	c.session = c.site.sessions.get(c.physical)
-	if c.session.mark == 0 {
-		session := sessionID{mark: postgresql.NewMark()}
-		question := "SELECT CONNECTION_ID()," + strings.TrimPrefix(fmt.Sprintf(rules.TakeMark, fmt.Sprint(session.mark)), "DO")
-		if err := c.tx.QueryRowContext(ctx, question).Scan(&session.number, new(any)); err != nil {
-			return err
+// isXA asks the server once if the driver is not a known one, because the gateway may be down.
+func (c *connector) isXA(ctx context.Context, server *serverConn) (bool, error) {
+	if name := packageOf(innermost(server.contextConn)); name == pgxDriver || name == pqDriver || name == mysqlDriver {
+		return name == mysqlDriver, nil
+	} else if c.version.Load() == nil {
+		values, err := server.values(ctx, "SELECT version()")
+		if err != nil {
+			return false, err
 		}
-		c.session = session
-		c.site.sessions.put(c.physical, session)
+		c.version.Store(strings.Join(values, ""))
 	}
-	if c.server != nil {
-		c.server.kill = c.session.kill("CONNECTION")
-	}
-	return nil
+	return !strings.HasPrefix(c.version.Load().(string), "PostgreSQL"), nil
 }
 
-// Session returns 0 behind a pooler, whose number would be another session's.
-func (c *sqlConn) Session() uint64 {
-	if !c.xa && c.session.mark != 0 {
-		return 0
+func (c *sqlConn) Session() (session branch.Session) {
+	if c.member.xa == nil {
+		session = c.postgresql.Session
+	} else if c.operations != nil {
+		session.Mark = c.member.xa.mark
 	}
-	return c.session.number
+	session.Driver = packageOf(c.server.Load().contextConn)
+	return session
 }
 
-func (c *sqlConn) Mark() uint64 { return c.session.mark }
+var errNoSession = errors.New("the server does not have the block's transaction")
 
-// CancelStatement needs a proof: the secret key of PostgreSQL's request, a mark, or for a direct connection of lib/pq
-// both the process and the start of the transaction.
-func (c *sqlConn) CancelStatement(ctx context.Context) error {
-	if c.pgConn != nil {
-		return c.pgConn.CancelRequest(ctx)
-	} else if c.xa {
-		_, err := c.execApart(ctx, c.session.kill("QUERY"))
-		return err
+// Interrupt needs a proof: the secret key of PostgreSQL's request, a mark, or for a direct connection of lib/pq both the
+// process and the start of the transaction.
+func (c *sqlConn) Interrupt(ctx context.Context, endsSession bool) error {
+	if server := c.server.Load(); endsSession {
+		c.endSession()
+		return nil
+	} else if server.pgConn != nil {
+		return server.pgConn.CancelRequest(ctx)
+	} else if c.member.xa != nil {
+		return c.killApart(ctx, "QUERY")
 	}
-	count, err := c.withConnApart(ctx, func() string {
-		proof := "application_name = " + strings.SplitN(fmt.Sprintf(rules.ShowMark, fmt.Sprint(c.session.mark)), "= ", 2)[1]
-		if least, most := time.Since(c.started), time.Since(c.starting); c.session.mark == 0 {
+	count, err := c.execApart(ctx, func() string {
+		session := c.postgresql.Session
+		proof := "application_name = " + strings.SplitN(fmt.Sprintf(rules.ShowMark, fmt.Sprint(session.Mark)), "= ", 2)[1]
+		if least, most := time.Since(c.started), time.Since(c.starting); session.Mark == 0 {
 			// The statement takes no longer to arrive than the begin took, unless the network has become slower.
 			most += c.started.Sub(c.starting) + most/driftParts + 100*time.Millisecond
 			proof = fmt.Sprintf("pid = %d AND pg_catalog.now() - xact_start BETWEEN '%d ms' AND '%d ms'",
-				c.session.number, (least - least/driftParts).Milliseconds(), most.Milliseconds())
+				session.Number, (least - least/driftParts).Milliseconds(), most.Milliseconds())
 		}
 		// A default role hides the sessions of the login role.
 		return "SET LOCAL ROLE NONE; SELECT pg_catalog.pg_cancel_backend(pid) FROM pg_catalog.pg_stat_activity WHERE " + proof
@@ -161,71 +120,52 @@ func (c *sqlConn) CancelStatement(ctx context.Context) error {
 	return err
 }
 
-var errNoSession = errors.New("the server does not have the block's transaction")
-
-// EndSession closes the block's own connection. database/sql does that only after a running statement, and MariaDB and
+// endSession closes the block's own connection. database/sql does that only after a running statement, and MariaDB and
 // MySQL notice it no sooner, so they are also asked to end the session with the mark.
-func (c *sqlConn) EndSession() {
-	if c.isEnded.Swap(true) {
+func (c *sqlConn) endSession() {
+	if server := c.server.Load(); c.isEnded.Swap(true) {
 		return
-	} else if c.pgConn != nil {
-		_ = c.pgConn.Conn().Close()
+	} else if server.pgConn != nil {
+		_ = server.pgConn.Conn().Close()
+	} else if c.member.xa != nil {
+		c.member.xa.kill()
 	}
-	c.interrupt()
-	go func() { _ = c.conn.Raw(func(any) error { return driver.ErrBadConn }) }()
-	if c.xa && c.session.mark != 0 {
-		go func() {
-			ctx, cancel := context.WithTimeout(context.Background(), killTimeout)
-			defer cancel()
-			_, _ = c.execApart(ctx, c.session.kill("CONNECTION"))
-		}()
-	}
+	c.stop()
+	go c.discard()
 }
 
-// Driver returns the package of the driver.
-func (c *sqlConn) Driver() string {
-	if c.physical == nil {
-		return "an unknown driver"
+// interruptible lets endSession make lib/pq send its own cancel request, which needs no free connection of a pooler.
+func (c *sqlConn) interruptible(ctx context.Context) context.Context {
+	if c.postgresql == nil || c.server.Load().pgConn != nil || c.postgresql.Session.Mark == 0 {
+		return ctx
+	} else if c.endStatement != nil {
+		c.endStatement()
 	}
-	return reflect.TypeOf(c.physical).Elem().PkgPath()
+	ctx, cancel := context.WithCancel(ctx)
+	stop := context.AfterFunc(c.life, cancel)
+	c.endStatement = func() { stop(); cancel() }
+	return ctx
 }
 
-func (c *sqlConn) execApart(ctx context.Context, statement string) (int64, error) {
-	return c.withConnApart(ctx, func() string { return statement })
+func (c *sqlConn) killApart(ctx context.Context, what string) error {
+	_, err := c.execApart(ctx, func() string { return fmt.Sprintf(rules.KillMarked, what, fmt.Sprint(c.member.xa.mark)) })
+	return err
 }
 
-// withConnApart opens a connection if it can, because the pool may have no free one. It then makes the statement.
-func (c *sqlConn) withConnApart(ctx context.Context, statement func() string) (int64, error) {
-	pool := c.pool
-	if source := sourceOf(pool); source != nil {
-		pool = poolApart(source)
-		defer pool.Close()
-	}
-	conn, err := pool.Conn(Outside(ctx))
+// execApart opens a connection, because the pool may have no free one. It then makes the statement.
+func (c *sqlConn) execApart(ctx context.Context, statement func() string) (int64, error) {
+	ctx, cancel := context.WithTimeout(Outside(ctx), killTimeout)
+	defer cancel()
+	pool := sql.OpenDB(struct{ driver.Connector }{c.routed.connector.source}) // This hides the source's Close method.
+	defer pool.Close()
+	conn, err := pool.Conn(ctx)
 	if err != nil {
 		return 0, err
 	}
 	defer conn.Close()
-	result, err := conn.ExecContext(Outside(ctx), statement())
+	result, err := conn.ExecContext(ctx, statement())
 	if err != nil {
 		return 0, err
 	}
 	return result.RowsAffected()
-}
-
-// sourceOf returns the connector of a pool, or nil. database/sql keeps it in a private field.
-func sourceOf(pool *sql.DB) driver.Connector {
-	if own, ok := pool.Driver().(*connector); ok {
-		return own.source
-	}
-	field := reflect.ValueOf(pool).Elem().FieldByName("connector")
-	if !field.IsValid() || field.Type() != reflect.TypeFor[driver.Connector]() {
-		return nil
-	}
-	return *(*driver.Connector)(field.Addr().UnsafePointer())
-}
-
-// poolApart returns a new pool. The wrapper hides the source's Close method.
-func poolApart(source driver.Connector) *sql.DB {
-	return sql.OpenDB(struct{ driver.Connector }{source})
 }

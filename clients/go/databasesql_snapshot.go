@@ -18,14 +18,17 @@ func (p *Point) Tx(database string) *sql.Tx {
 	return conn.tx
 }
 
+// snapshotServer is the context key of a **serverConn, in which the connector stores the connection of a snapshot.
+type snapshotServer struct{}
+
 type sqlSnapshot struct {
 	tx     *sql.Tx
-	server *serverConn // set if the pool comes from OpenDB
+	server *serverConn
 }
 
 func (d sqlDatabase) Connect(ctx context.Context) (SnapshotConn, error) {
 	var server *serverConn
-	tx, err := d.pool.BeginTx(forBranch(ctx, &server), nil)
+	tx, err := d.connector.pool.front.BeginTx(context.WithValue(Outside(ctx), snapshotServer{}, &server), nil)
 	return sqlSnapshot{tx, server}, err
 }
 
@@ -35,7 +38,7 @@ func (c sqlSnapshot) Begin(ctx context.Context, statements []string) error {
 	if modes, ok := strings.CutPrefix(statements[0], "BEGIN"); ok {
 		first, statements = "SET TRANSACTION"+modes, statements[1:]
 	}
-	return (&sqlConn{tx: c.tx}).exec(ctx, append([]string{first}, statements...)...)
+	return execAll(ctx, c.tx, append([]string{first}, statements...))
 }
 
 func (c sqlSnapshot) HasRows(ctx context.Context, statement string) (bool, error) {

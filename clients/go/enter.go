@@ -9,110 +9,123 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"assent.example/assent/internal/branch"
 )
 
-// pooledDatabase is a database of this module's own adapters.
-type pooledDatabase interface {
-	// PoolSize returns the pool's limit, or 0 if it has none. A single connection is not a pool.
-	PoolSize() (size int, isPool bool)
-}
+// Nobody can see a cycle that leads through a pool, so a block that has a connection waits only this long for another.
+const poolPatience = 2 * time.Second
 
-func (d sqlDatabase) PoolSize() (int, bool) {
-	if d.connector != nil {
-		return d.connector.pool.servers.Stats().MaxOpenConnections, true
-	}
-	return d.pool.Stats().MaxOpenConnections, true
-}
-
-func poolSize(database Database) (size int, isPool bool) {
-	if pooled, ok := database.(pooledDatabase); ok {
-		return pooled.PoolSize()
-	}
-	return 0, false
-}
-
-// eager returns the databases that begin before the block's function: its only one, or those that are not pools.
-func (databases Databases) eager() []string {
+// eager returns the databases that begin before the block's function: its only one, those that are not pools, and
+// those for which an earlier attempt has waited in vain.
+func (b *Block) eager(databases Databases) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(databases)), func(name string) bool {
-		_, isPool := poolSize(databases[name])
-		return isPool && len(databases) > 1
+		return len(databases) > 1 && b.lessons.early[name] == nil && !databases[name].Pool().IsSingle
 	})
 }
 
-// enter begins the branch in one of the block's databases, unless it has begun. A failure also fails the block.
-func (b *Block) enter(ctx context.Context, name string) (BranchConn, error) {
+func (b *Block) memberIn(database string) *member {
+	if at := slices.IndexFunc(b.members, func(m *member) bool { return m.Database == database }); at >= 0 {
+		return b.members[at]
+	}
+	return nil
+}
+
+// enter begins the branch in one of the block's databases, unless it has begun. A failure also fails the block. The end
+// of the block's function, or of the context, ends the wait for a connection.
+func (b *Block) enter(ctx context.Context, name string) (*member, error) {
 	b.adding.RLock()
-	conn, ok := b.conns[name]
+	m, isNamed := b.memberIn(name), b.databases[name] != nil
 	b.adding.RUnlock()
-	if ok {
-		return conn, nil
+	if !isNamed {
+		panic(fmt.Sprintf("assent: the database %q is not among the block's databases", name))
+	} else if m != nil {
+		return m, nil
 	}
 	b.adding.Lock()
 	defer b.adding.Unlock()
-	if _, isNamed := b.databases[name]; !isNamed {
-		return nil, nil
-	} else if conn, ok = b.conns[name]; ok {
-		return conn, nil
-	} else if b.entryFailure == nil {
-		b.entryFailure = b.openLate(ctx, b.databases, []string{name})
+	if m = b.memberIn(name); m != nil {
+		return m, nil
+	} else if violation := b.scope.violation.Load(); violation != nil {
+		return nil, violation
+	} else if b.running.Err() != nil {
+		return nil, b.scope.fail(b.cancelled(b.running))
 	}
-	if b.entryFailure != nil {
-		return nil, b.entryFailure
+	waiting, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(b.running, cancel)()
+	m, failure := b.open(waiting, name)
+	if failure != nil {
+		return nil, b.scope.fail(failure)
 	}
-	return b.conns[name], nil
+	return m, nil
 }
 
-// enterFor is enter for a statement, whose context also ends the wait.
-func (b *Block) enterFor(statement context.Context, name string) (BranchConn, error) {
-	ctx, cancel := context.WithCancel(b.running)
-	defer cancel()
-	defer context.AfterFunc(statement, cancel)()
-	conn, err := b.enter(ctx, name)
-	if err != nil && statement.Err() != nil {
-		return nil, statement.Err()
+// open takes a connection, and begins the branch.
+func (b *Block) open(ctx context.Context, name string) (*member, *Error) {
+	if b.watchdog.isDoomed() {
+		return nil, b.cancelled(ctx)
+	}
+	m := &member{Database: name, block: b}
+	var err error
+	if m.conn, err = b.take(ctx, m); errors.Is(err, errNoConnection) {
+		for _, each := range append(slices.Clip(b.members), m) {
+			b.lessons.early[each.Database] = b.databases[each.Database]
+		}
+		failure := b.failure(ErrAborted, "TIMED_OUT", name+" has given the block no connection in time; "+
+			"enlarge its pool, or use Retry", nil)
+		failure.isRepeatable = true
+		return nil, failure
+	} else if err == nil {
+		if err = m.conn.Begin(ctx); err != nil {
+			m.conn.Release()
+		}
+	}
+	if err != nil {
+		return nil, b.beginFailed(name, err)
+	}
+	m.Session = m.conn.Session()
+	b.watchdog.change(func() { b.members = append(b.members, m) })
+	return m, nil
+}
+
+var errNoConnection = errors.New("the pool is full")
+
+func (b *Block) take(ctx context.Context, m *member) (branch.Conn, error) {
+	database := b.databases[m.Database]
+	if len(b.members) == 0 {
+		if err := b.claim(ctx, m.Database); err != nil {
+			return nil, err
+		}
+		return database.Take(ctx, m, b.options.TxOptions)
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	began, isOrdered := time.Now(), b.lessons.early[m.Database] != nil
+	var expire func()
+	expire = func() { // A slow login is no cycle, and neither are blocks that take their connections in one order.
+		isPatient := isOrdered || database.Pool().IsConnecting
+		if isPatient && ctx.Err() == nil && time.Since(began) < b.client.timeout {
+			time.AfterFunc(poolPatience, expire)
+		} else {
+			cancel(errNoConnection)
+		}
+	}
+	defer time.AfterFunc(poolPatience, expire).Stop()
+	conn, err := database.Take(ctx, m, b.options.TxOptions)
+	if err != nil && context.Cause(ctx) == errNoConnection {
+		return nil, errNoConnection
 	}
 	return conn, err
 }
 
-// openLate begins branches of a running block. Nobody can see a cycle that leads through a pool, so a block that holds
-// a connection waits for another one only as long as the client's timeout.
-func (b *Block) openLate(ctx context.Context, databases Databases, names []string) error {
-	if b.scope.isOver.Load() {
-		return invalid("the block has ended; finish its statements before it returns")
-	} else if b.watchdog.isDoomed() {
-		return b.cancelled(ctx)
+func (b *Block) beginFailed(name string, cause error) *Error {
+	if refusal, ok := cause.(*Error); ok { // The gateway has refused a name.
+		return refusal
 	}
-	patient := ctx
-	if len(b.conns) == 0 {
-		if err := b.claimFirst(ctx, databases, names[0]); err != nil {
-			return err
-		}
-	} else {
-		var cancel context.CancelFunc
-		patient, cancel = context.WithTimeout(ctx, b.client.timeout)
-		defer cancel()
-	}
-	var err error
-	if len(names) > 1 || !b.adoptAhead(patient, names[0]) {
-		err = b.open(patient, databases, names)
-	}
-	if err == nil {
-		b.addWatched(slices.Sorted(maps.Keys(b.conns)))
-	} else if ctx.Err() == nil && errors.Is(patient.Err(), context.DeadlineExceeded) {
-		failure := b.failure(ErrAborted, "TIMED_OUT", fmt.Sprintf("%s has given the block no connection for %v; "+
-			"enlarge its pool", names[0], b.client.timeout.Round(time.Millisecond)), nil)
-		failure.isRepeatable = true
-		return failure
-	}
-	return err
+	b.hasMissedConn.Store(true)
+	return b.failure(ErrRefused, "BEGIN_FAILED", "cannot begin a transaction in "+name, cause)
 }
-
-// FailedConn is the result of [Block.Conn] for a database in which the branch could not begin. Only adapters need it.
-type FailedConn struct{ Err error }
-
-func (c FailedConn) Prepare(context.Context) error  { return c.Err }
-func (c FailedConn) Rollback(context.Context) error { return nil }
-func (c FailedConn) Release()                       {}
 
 // failedTx returns a transaction whose statements all return the error.
 func failedTx(err error) *sql.Tx {

@@ -42,8 +42,9 @@ type Error struct {
 	sustained bool
 	closed    closed
 
-	isRepeatable bool   // Whether the gateway has said that the same work may succeed later.
-	outcome      string // that of the other transaction, after ID_REUSED
+	isRepeatable bool     // Whether the gateway has said that the same work may succeed later.
+	outcome      string   // that of the other transaction, after ID_REUSED
+	committedIn  []string // the databases and services of that transaction
 	answeredID   string
 }
 

@@ -50,7 +50,7 @@ func (e *deadlockError) As(target any) bool {
 // explainInterrupt follows the rollback. It replaces an error that an interrupt may have caused.
 func (b *Block) explainInterrupt(ctx context.Context, err error) error {
 	w := b.watchdog
-	if w == nil || err == nil || errors.Is(err, ErrMixed) || errors.Is(err, ErrUnknown) {
+	if err == nil || errors.Is(err, ErrMixed) || errors.Is(err, ErrUnknown) {
 		return err
 	}
 	var own *Error

@@ -5,25 +5,7 @@ import (
 	"database/sql"
 	"errors"
 	"maps"
-	"reflect"
-	"slices"
-	"sync"
 )
-
-// blockGoroutines has the ids of the goroutines that are running a block's function.
-var blockGoroutines sync.Map
-
-// noteGoroutine warns about a block that is inside another, but does not have its context. Call the result afterwards.
-func (c *Client) noteGoroutine(ctx context.Context) (end func()) {
-	id := goroutineID()
-	if _, isInside := blockGoroutines.LoadOrStore(id, true); !isInside {
-		return func() { blockGoroutines.Delete(id) }
-	} else if s := scopeOf(ctx); s == nil || !s.isOutside {
-		c.warnOnce("inner block", "a block commits on its own inside another block; pass it the outer block's "+
-			"context, or assent.Outside(ctx) if that is intended")
-	}
-	return func() {}
-}
 
 // join runs a function as a part of this block. Nothing can undo only its work, so its failure fails this block too.
 func (b *Block) join(ctx context.Context, c *Client, databases Databases, block func(context.Context, *Block) error,
@@ -32,6 +14,7 @@ func (b *Block) join(ctx context.Context, c *Client, databases Databases, block 
 		return r.join(ctx, c, databases, block, o)
 	}
 	b.innerBlocks.Add(1)
+	defer b.scope.occupy()()
 	err = errInnerPanic
 	defer func() {
 		if err != nil {
@@ -71,29 +54,29 @@ func (b *Block) add(ctx context.Context, databases Databases) error {
 	defer b.adding.Unlock()
 	added := maps.Clone(databases)
 	for name, known := range b.databases {
-		if given, ok := databases[name]; ok && reflect.ValueOf(given).Comparable() && given != known {
+		if given, ok := databases[name]; ok && given != known {
 			return invalid("the enclosing block has another connection to %s; pass the same pool", name)
 		}
 		delete(added, name)
 	}
 	if len(added) == 0 {
 		return nil
-	} else if b.scope.isOver.Load() || b.isDeferred && !added.canDefer() {
-		return invalid("the enclosing block has ended, or cannot take a database with an adapter of the application")
+	} else if b.running.Err() != nil {
+		return b.cancelled(b.running)
 	}
 	all := maps.Clone(b.databases)
 	maps.Copy(all, added)
 	if err := checkBlock(all, b.options); err != nil {
 		return err
 	}
-	names := slices.DeleteFunc(databases.eager(), func(name string) bool { return added[name] == nil })
-	if len(names) > 0 {
-		if err := b.openLate(ctx, all, names); err != nil {
-			return err
+	b.databases = all
+	b.scope.addRoutes(added, b.routeOf)
+	for _, name := range b.eager(databases) {
+		if added[name] == nil {
+			continue
+		} else if _, failure := b.open(ctx, name); failure != nil {
+			return b.scope.fail(failure)
 		}
 	}
-	b.databases = all
-	b.addWatched(slices.Sorted(maps.Keys(b.conns)))
-	b.scope.addRoutes(added, b.routeOf)
 	return nil
 }

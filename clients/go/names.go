@@ -26,29 +26,11 @@ type template struct {
 	EarliestMs          int64 `json:"earliest_ms"`
 	LatestMs            int64 `json:"latest_ms"`
 	Prepare, Overlapped []string
-	Compound            bool
+	Compound, Distant   bool
+	KeepsLocks          bool  `json:"keeps_locks"`
 	RestMs              int64 `json:"rest_ms"`
 
 	received time.Time
-}
-
-// templateKey gives a *branchPlan to the Begin method of [DB], if an adapter of the application calls it.
-type templateKey struct{}
-
-// branchPlan has what a prepare needs apart from the branch's name.
-type branchPlan struct {
-	*template
-	id     string
-	client *Client
-}
-
-// rest returns for how long after its prepare a session must not roll the branch back. Without a template, the server
-// may be MySQL.
-func (p branchPlan) rest() time.Duration {
-	if p.template == nil {
-		return time.Second
-	}
-	return time.Duration(p.RestMs) * time.Millisecond
 }
 
 // rollBackPrepared makes one attempt to have a branch rolled back by its participant.
@@ -58,10 +40,10 @@ func (c *Client) rollBackPrepared(ctx context.Context, branch string) bool {
 	return c.attempt(ctx, c.choose(nil), r, time.Second, false, &answer) == nil && answer.Status == "rolled_back"
 }
 
-func (p branchPlan) statements(name string, overlaps bool) (all []string) {
-	list, fill := p.Prepare, strings.NewReplacer("{name}", name, "{id}", hex.EncodeToString([]byte(p.id)))
+func (t *template) statements(name, id string, overlaps bool) (all []string) {
+	list, fill := t.Prepare, strings.NewReplacer("{name}", name, "{id}", hex.EncodeToString([]byte(id)))
 	if overlaps {
-		list = p.Overlapped
+		list = t.Overlapped
 	}
 	for _, each := range list {
 		all = append(all, fill.Replace(each))
@@ -75,9 +57,14 @@ type branchName struct {
 	from *template // It is nil if no gateway has answered.
 }
 
-// deriveName continues from the gateway's last name. Without one, it returns a name that participants ignore.
-func (c *Client) deriveName(ctx context.Context, key nameKey) (branchName, error) {
-	if _, known := c.lastNames.Load(key); !known {
+// deriveName continues from the gateway's last name. Without one, it returns a name that participants ignore, unless the
+// block is known to need the cluster.
+func (c *Client) deriveName(ctx context.Context, key nameKey, needsCluster bool) (branchName, error) {
+	if _, known := c.lastNames.Load(key); !known && needsCluster {
+		if _, err := c.requestName(ctx, key, false); err != nil {
+			return branchName{}, err
+		}
+	} else if !known {
 		start := time.Now()
 		if next, paused := c.nextTries.Load(key.database); !paused || start.After(next.(time.Time)) {
 			if _, err := c.requestName(ctx, key, true); err != nil && ctx.Err() == nil {
@@ -110,9 +97,6 @@ func (c *Client) requestName(ctx context.Context, key nameKey, brief bool) (spar
 func (c *Client) receive(key nameKey, answer offer) spare {
 	answer.Template.received = time.Now()
 	c.lastNames.Store(key, answer.Template)
-	site := c.site(key.database)
-	site.overlapMs.Store(answer.OverlapMs)
-	site.hasCompounds.Store(answer.Template.Compound)
 	expiry := time.Now().Add(time.Duration(answer.KeepMs) * time.Millisecond)
 	return spare{answer.Branch, answer.Template, key, expiry, answer.Impaired}
 }

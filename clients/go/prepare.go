@@ -17,15 +17,15 @@ var errOverdue = errors.New("the prepare has outlasted the commit request")
 
 // prepare is the prepare of one branch. Its results may be read only after it has ended.
 type prepare struct {
-	database string
-	overlaps bool // The commit request does not wait for it.
-	took     time.Duration
-	err      error
+	*member
+	took time.Duration
+	err  error
 }
 
 // prepares runs the prepares of one block.
 type prepares struct {
 	block      *Block
+	members    []*member
 	all        []prepare
 	overlapped sync.WaitGroup
 	rejected   chan *prepare // It receives each prepare whose error proves that the block can never commit.
@@ -33,26 +33,22 @@ type prepares struct {
 }
 
 // start returns when the prepares that cannot overlap have ended. If it returns nil, the commit request may leave.
-func (p *prepares) start(ctx, patient context.Context, names []string, mayOverlap bool) error {
+func (p *prepares) start(ctx, patient context.Context) error {
 	b := p.block
 	patient, p.interrupt = context.WithCancelCause(patient)
-	p.all, p.rejected = make([]prepare, len(names)), make(chan *prepare, len(names))
+	p.all, p.rejected = make([]prepare, len(p.members)), make(chan *prepare, len(p.members))
 	var nearby []*prepare
 	var awaited sync.WaitGroup
 	defer awaited.Wait()
-	for i, name := range names {
-		each, site := &p.all[i], b.client.site(name)
-		each.database = name
-		if own, ok := b.conns[name].(*sqlConn); ok {
-			own.site, own.plan = site, b.planOf(name)
-		}
-		if own, ok := b.conns[name].(reservedConn); !ok || !site.isDistant() || ctx.Err() != nil {
+	for i, m := range p.members {
+		each := &p.all[i]
+		if each.member = m; !m.template.Distant || ctx.Err() != nil {
 			nearby = append(nearby, each)
-		} else if each.overlaps = mayOverlap && own.Overlap(patient); each.overlaps {
-			b.watchdog.conns[name].isPreparing.Store(true)
-			spawn(&p.overlapped, func() { p.run(patient, each) })
+		} else if m.overlaps = m.mayOverlap(); m.overlaps {
+			m.isPreparing.Store(true)
+			p.overlapped.Go(func() { p.run(patient, each) })
 		} else {
-			spawn(&awaited, func() { p.run(patient, each) })
+			awaited.Go(func() { p.run(patient, each) })
 		}
 	}
 	for _, each := range nearby {
@@ -67,18 +63,33 @@ func (p *prepares) start(ctx, patient context.Context, names []string, mayOverla
 	}
 	for i := range p.all {
 		if each := &p.all[i]; !each.overlaps && each.err != nil {
-			return b.prepareFailed(each.database, each.err)
+			return b.prepareFailed(each.Database, each.err)
 		}
 	}
 	return nil
 }
 
+// mayOverlap declines if the prepare may fail or takes several requests. A failed prepare must leave an id of the
+// application unused.
+func (m *member) mayOverlap() bool {
+	requests := len(m.template.Overlapped)
+	return m.block.options.id == nil && !m.block.lessons.awaitsPrepares && !m.hasFailed &&
+		(requests == 1 || requests > 1 && m.xa != nil && m.xa.canJoin())
+}
+
+// leave exempts the branches from the block's rollback, or ends that exemption.
+func (p *prepares) leave(isLeft bool) {
+	for _, m := range p.members {
+		m.isLeft = isLeft
+	}
+}
+
 func (p *prepares) run(ctx context.Context, each *prepare) {
-	conn, site := p.block.conns[each.database], p.block.client.site(each.database)
-	each.took, each.err = site.measure(func() error { return conn.Prepare(ctx) })
-	watched := p.block.watchdog.conns[each.database]
-	watched.isPrepared.Store(each.err == nil)
-	if watched.isPreparing.Store(false); each.err == nil {
+	start := time.Now()
+	each.err = each.conn.Prepare(ctx, each.Branch, each.template.statements(each.Branch, p.block.id, each.overlaps))
+	each.took = time.Since(start)
+	each.isPrepared.Store(each.err == nil)
+	if each.isPreparing.Store(false); each.err == nil {
 		return
 	}
 	if rules.RejectedPrepare.MatchString(postgresql.State(each.err)) {
@@ -108,14 +119,14 @@ func (p *prepares) explain(answer error) error {
 	b, result := p.block, answer
 	for _, each := range p.all {
 		if each.overlaps && each.took > participantPatience {
-			b.client.site(each.database).record(0) // The next try prepares first.
+			b.lessons.awaitsPrepares = true
 		}
 		if each.err == nil {
 			continue
 		}
-		b.reclaim(each.database)
+		each.isLeft = false
 		if result == answer && each.err != errOverdue {
-			result = b.prepareFailed(each.database, each.err)
+			result = b.prepareFailed(each.Database, each.err)
 		}
 	}
 	return result

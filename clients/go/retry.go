@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"slices"
+	"strings"
 	"sync"
 	"time"
-
-	"assent.example/assent/internal/rules"
 )
 
 // The budget allows 250 retries a second and four for each commit, and can save up 1,000.
@@ -19,32 +19,41 @@ const (
 	budgetWait  = time.Second
 )
 
+// lessons is what the attempts of one call pass on to the later ones.
+type lessons struct {
+	isRetried      bool
+	firstBegan     time.Time // A retried block keeps the age of its first attempt, and so wins a deadlock in the end.
+	early          Databases // An attempt has held one of these pools, and has waited for another in vain.
+	keepsLocks     bool      // MariaDB would have freed a lock at the prepare.
+	awaitsPrepares bool      // A prepare has arrived too late for the commit request.
+}
+
+func newLessons(isRetried bool) *lessons {
+	return &lessons{isRetried: isRetried, firstBegan: time.Now(), early: Databases{}}
+}
+
 // Retry is like [Client.Atomic], but runs the block again after a deadlock, a serialization failure, a lock timeout, a
 // lost connection, or a temporary refusal or abort. It gives up when the context ends, when the client's timeout has
 // passed since the first failure, or when the client's retry budget is exhausted.
 //
 // If the outcome is unknown, Retry cancels the id. If the block turns out to have committed, Retry runs its hooks and
-// returns the commit, which may lack results. With [WithID], the ids ID~attempt-2, ID~attempt-3 and so on follow an id
-// that has aborted, so at most one attempt of all calls with that id commits. The reason ID_REUSED means that one of them
-// has committed, and replaces the block's error if that has happened meanwhile. Retry refuses an id that ends with such
-// a suffix. Inside another block, Retry joins it, and runs its block only once.
+// returns the commit, which may lack results. With [WithID], at most one attempt of all calls with that id commits. The
+// reason ID_REUSED replaces the block's error if another call has committed meanwhile. Inside another block, Retry joins
+// it, and runs its block only once.
 func (c *Client) Retry(ctx context.Context, databases Databases, block func(context.Context, *Block) error,
 	options ...AtomicOption) (*Commit, error) {
 	o, end, pause := optionsOf(options), time.Time{}, 10*time.Millisecond
-	if o.id != nil && rules.AttemptSuffix.MatchString(*o.id) {
-		return nil, invalid("the suffix of the id %q is reserved for later attempts; pass the id without it", *o.id)
-	}
 	if outer := scopeOf(ctx).runningBlock(); outer != nil {
 		return outer.join(ctx, c, databases, block, o)
+	} else if err := checkIndependent(ctx); err != nil {
+		return nil, err
 	}
-	o.firstBegan = time.Now()
-	for ; ; pause = min(2*pause, time.Second) {
-		b := c.newBlock()
-		commit, err := b.run(ctx, databases, block, o)
-		err = b.explainReuse(err)
+	for learned := newLessons(true); ; pause = min(2*pause, time.Second) {
+		b := c.newBlock(databases, o, learned)
+		commit, err := b.run(ctx, block)
 		isTemporary := err != nil && b.isTemporary(err)
-		if o.id != nil && !isTemporary && b.hasFailedWork(err) && ctx.Err() == nil {
-			return nil, c.explainFailure(ctx, err, o)
+		if _, isOwn := errors.AsType[*Error](err); o.id != nil && err != nil && !isOwn && !isTemporary && ctx.Err() == nil {
+			return nil, b.explainFailure(ctx, err)
 		}
 		if err == nil {
 			c.budget.earn()
@@ -79,19 +88,19 @@ func (b *Block) settle(ctx context.Context, put *request, unknown error) (*Commi
 	if errors.Is(err, ErrUnavailable) || errors.Is(err, ErrRefused) && !hasReason(err, "ID_REUSED") {
 		return nil, unknown
 	}
-	b.unknown = errors.Is(err, ErrUnknown)
 	return commit, err
 }
 
 // explainReuse keeps the reason ID_REUSED only if the call that has decided the id has committed.
 func (b *Block) explainReuse(err error) error {
 	var refusal *Error
-	if b.sent == nil || !errors.As(err, &refusal) || refusal.Reason != "ID_REUSED" {
+	if !errors.As(err, &refusal) || refusal.Reason != "ID_REUSED" {
 		return err
 	}
 	explained := *refusal
 	switch refusal.outcome {
 	case "committed":
+		return b.checkOwner(refusal)
 	case "aborted":
 		explained.Kind, explained.Reason = ErrAborted, "CONFLICT"
 	case "mixed":
@@ -102,16 +111,20 @@ func (b *Block) explainReuse(err error) error {
 	return &explained
 }
 
-// hasFailedWork reports whether the error is the application's or a driver's, and has prevented the commit request.
-func (b *Block) hasFailedWork(err error) bool {
-	failure := &Error{}
-	return err != nil && b.scope != nil && b.sent == nil && !errors.As(err, &failure)
+// checkOwner takes the error for an id that has committed, and replaces it if that cannot have been this block's work.
+func (b *Block) checkOwner(reuse *Error) *Error {
+	isOwn := func(name string) bool { return b.databases[name] != nil || slices.Contains(b.participants(), name) }
+	if len(reuse.committedIn) == 0 || slices.ContainsFunc(reuse.committedIn, isOwn) {
+		return reuse
+	}
+	return &Error{Kind: ErrRefused, Reason: "ID_TAKEN", ID: reuse.ID, Message: "another application uses this id, " +
+		"which has committed only in " + strings.Join(reuse.committedIn, ", ") + "; give each application its own prefix of ids"}
 }
 
 // explainFailure looks up the id, because the block may have failed after it has seen the writes of another call with
 // that id. If the lookup fails, the block's error is still true of this call.
-func (c *Client) explainFailure(ctx context.Context, err error, o atomicOptions) error {
-	lookup, reuse := c.newBlock().takeID(ctx, o), &Error{}
+func (b *Block) explainFailure(ctx context.Context, err error) error {
+	lookup, reuse := b.takeID(ctx), &Error{}
 	if errors.As(lookup, &reuse) && reuse.Reason == "ID_REUSED" {
 		// The block's error is not the cause, because a caller that tests for it first would report a failure.
 		reuse.Message = fmt.Sprintf("another call has committed this id, and the block has failed with: %v", err)
@@ -122,32 +135,33 @@ func (c *Client) explainFailure(ctx context.Context, err error, o atomicOptions)
 	return err
 }
 
-// takeID avoids preparing branches that could never commit. In Retry, the gateway skips the ids that have aborted.
-func (b *Block) takeID(ctx context.Context, o atomicOptions) error {
-	b.idKnown.Store(true)
-	b.id, b.isIDChosen = *o.id, true
+// takeID avoids preparing branches that could never commit. The gateway skips the attempts that have aborted.
+func (b *Block) takeID(ctx context.Context) error {
+	b.id = b.ID()
 	r := txnRequest(http.MethodGet, b.id)
-	if r.within = o.within; o.isRetried() {
-		r.path += "?attempts=true"
-	}
+	r.within, r.path = b.options.within, r.path+"?attempts=true"
 	commit, err := b.client.callTxn(ctx, r)
 	var failure *Error
 	switch {
 	case commit != nil:
-		return alreadyCommitted(commit)
+		reuse := alreadyCommitted(commit)
+		reuse.ID, reuse.committedIn = b.id, r.committedIn
+		return b.checkOwner(reuse)
 	case !errors.As(err, &failure):
 	case failure.Reason == "NOT_FOUND":
 		b.id = failure.answeredID
 		return nil
+	case failure.Kind == ErrAborted:
+		failure.isRepeatable, failure.RetryAfter = false, 0 // The id is cancelled.
 	case failure.Reason == "FORGOTTEN":
 		failure.Kind = ErrRefused // This block has done nothing.
 	}
 	return err
 }
 
-func alreadyCommitted(commit *Commit) error {
+func alreadyCommitted(commit *Commit) *Error {
 	return &Error{Kind: ErrRefused, Reason: "ID_REUSED", ID: commit.ID, TxID: commit.TxID,
-		Message: "a transaction has committed under this id, so the block was not run"}
+		Message: "the transaction " + commit.ID + " has committed, so the block was not run"}
 }
 
 func (b *Block) isTemporary(err error) bool {
@@ -157,7 +171,7 @@ func (b *Block) isTemporary(err error) bool {
 	failure := &Error{}
 	errors.As(err, &failure)
 	// A network error may be the application's own, unless the block has lost or missed a connection.
-	isLost := b.hasLostConn && failure.Reason != "CANCELLED" && failure.Reason != "INVALID" || b.hasMissedConn
+	isLost := b.hasLostConn && failure.Reason != "CANCELLED" && failure.Reason != "INVALID" || b.hasMissedConn.Load()
 	return failure.Kind == ErrUnavailable || failure.RetryAfter > 0 ||
 		failure.isRepeatable || errors.Is(err, errForeignName) ||
 		errors.Is(err, errClockJump) || isTemporaryInDatabase(err) || isLost && mayBeLoss(err)

@@ -7,22 +7,29 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
+
+	"assent.example/assent/internal/branch"
 )
 
-var errTestEnded = errors.New("the test has ended")
+var (
+	errTestEnded = errors.New("the test has ended")
+	rehearsals   atomic.Int32 // the number of tests whose transactions are open
+)
 
 // RolledBack runs a test in a block that always rolls back. Each block with the test's context joins it as a savepoint,
 // runs its hooks, and has its id counted as used until the test ends. Such blocks run one at a time, and their keys,
 // events and other operations are not sent. The result is nil unless a database cannot begin or roll back.
+//
+// Until the test ends, the process refuses each block that lacks the test's context, because it would really commit.
 func (c *Client) RolledBack(ctx context.Context, databases Databases, test func(context.Context, *Block)) error {
-	_, err := c.Atomic(Outside(ctx), databases, func(ctx context.Context, b *Block) error {
-		r := &rehearsal{block: b, conns: map[string]executor{}, usedIDs: map[string]bool{}}
+	rehearsals.Add(1)
+	defer rehearsals.Add(-1)
+	_, err := c.newBlock(databases, optionsOf(nil), newLessons(false)).run(Outside(ctx), func(ctx context.Context, b *Block) (err error) {
+		r := &rehearsal{block: b, conns: map[string]branch.Conn{}, usedIDs: map[string]bool{}}
 		for _, name := range slices.Sorted(maps.Keys(databases)) {
-			conn, err := b.enter(ctx, name)
-			if err != nil {
+			if r.conns[name], err = b.Conn(name); err != nil {
 				return err
-			} else if r.conns[name], _ = conn.(executor); r.conns[name] == nil {
-				return invalid("RolledBack needs databases from DB or from the package assentpgx")
 			}
 		}
 		test(context.WithValue(ctx, rehearsalKey{}, r), b)
@@ -34,17 +41,10 @@ func (c *Client) RolledBack(ctx context.Context, databases Databases, test func(
 	return err
 }
 
-// executor is a connection of this module's own adapters.
-type executor interface {
-	Execute(ctx context.Context, statement string) error
-}
-
-func (c *sqlConn) Execute(ctx context.Context, statement string) error { return c.exec(ctx, statement) }
-
 // rehearsal is the state of a test that rolls back.
 type rehearsal struct {
 	block   *Block
-	conns   map[string]executor
+	conns   map[string]branch.Conn
 	turn    sync.Mutex
 	usedIDs map[string]bool
 }
@@ -89,7 +89,7 @@ func (r *rehearsal) join(ctx context.Context, c *Client, databases Databases, bl
 }
 
 // run calls the work in a savepoint of every database, and returns the hooks that it has registered.
-func (r *rehearsal) run(ctx context.Context, commit *Commit, work func() error) (hooks []*hook, err error) {
+func (r *rehearsal) run(ctx context.Context, commit *Commit, work func() error) (hooks []func(context.Context), err error) {
 	r.turn.Lock()
 	defer r.turn.Unlock()
 	if r.usedIDs[commit.ID] {
@@ -100,7 +100,7 @@ func (r *rehearsal) run(ctx context.Context, commit *Commit, work func() error) 
 	s := r.block.scope
 	defer func() {
 		s.violation.Store(nil)
-		if hooks = s.takeHooks(); !r.usedIDs[commit.ID] {
+		if hooks = r.block.takeHooks(); !r.usedIDs[commit.ID] {
 			if failure := r.send(ctx, "ROLLBACK TO SAVEPOINT assent_test"); failure != nil {
 				err = errors.Join(err, failure)
 			}
@@ -113,6 +113,8 @@ func (r *rehearsal) run(ctx context.Context, commit *Commit, work func() error) 
 		return nil, r.block.cancelled(ctx)
 	} else if violation := s.violation.Load(); violation != nil {
 		return nil, violation
+	} else if err = r.block.checkOrphans(); err != nil {
+		return nil, err
 	}
 	err = r.send(ctx, "SELECT 1") // In PostgreSQL, it fails after an error that the block has ignored.
 	r.usedIDs[commit.ID] = err == nil

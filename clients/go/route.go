@@ -17,13 +17,12 @@ type route struct {
 	scope     *scope
 	connector *connector
 	tx        *sql.Tx
-	server    *serverConn // the connection of tx
-	branch    *sqlConn    // It is nil in a snapshot.
+	server    func() *serverConn // the connection of tx
+	branch    *sqlConn           // It is nil in a snapshot.
 	xa        bool
 	isolation sql.IsolationLevel
-	patience  time.Duration // the longest wait for one session
 	db        func() *sql.DB
-	enter     func(context.Context) error // It sets tx, server, branch and xa. It is nil if the block has begun with them.
+	enter     func(context.Context) error // It sets tx, server, branch and xa. It is nil in a snapshot.
 
 	turn  chan struct{} // It is full while there are holders.
 	ended chan struct{}
@@ -104,7 +103,7 @@ func (r *route) takeTurn(ctx context.Context, s *session) error {
 			return r.refuseLate()
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-time.After(r.patience):
+		case <-time.After(r.scope.client.timeout):
 			// A slow statement is no obstacle, because it ends by itself.
 			if r.mutex.TryLock() {
 				r.mutex.Unlock()
@@ -166,7 +165,16 @@ func (r *route) lostError(cause error) *Error {
 
 // exec has no context, because a driver closes its connection to interrupt a statement.
 func (r *route) exec(statements ...string) error {
-	return (&sqlConn{tx: r.tx}).exec(context.Background(), statements...)
+	return execAll(context.Background(), r.tx, statements)
+}
+
+func execAll(ctx context.Context, tx *sql.Tx, statements []string) error {
+	for _, statement := range statements {
+		if _, err := tx.ExecContext(ctx, statement); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // close refuses all further work. It fails the block if a session has a transaction or settings that it could not end.
@@ -182,7 +190,7 @@ func (r *route) close() {
 	for _, h := range r.holders {
 		if h.isExclusive() {
 			_ = r.refuseLate()
-			r.server.isRetired.Store(true)
+			r.server().isRetired.Store(true)
 		}
 	}
 }

@@ -52,7 +52,7 @@ func (c *routedConn) buffer(ctx context.Context, query func(context.Context) (*s
 		}
 		sets = append(sets, set)
 	}
-	return &bufferedRows{resultSet: sets[0], later: sets[1:], err: rows.Err(), types: c.session.route.server.types()}, nil
+	return &bufferedRows{resultSet: sets[0], later: sets[1:], err: rows.Err(), types: c.session.route.server().types()}, nil
 }
 
 func (b *bufferedRows) Columns() (names []string) {

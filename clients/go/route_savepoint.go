@@ -14,25 +14,15 @@ type savepoint struct {
 	hasEnded    bool
 	hadSettings bool  // Its session had settings before it began.
 	failure     error // the error of its last failed statement
-
-	// The route's lock turns guards these fields.
-	hooks []*hook // Its rollback drops them.
-	marks []mark
-}
-
-// mark is one of the library's own savepoints. Several may have the same name.
-type mark struct {
-	name  string
-	hooks int // the number of hooks before it
 }
 
 func (s *session) begin(ctx context.Context, options driver.TxOptions) (driver.Tx, error) {
 	r, level := s.route, sql.IsolationLevel(options.Isolation)
-	if level != sql.LevelDefault && level != r.isolation && !r.scope.isSnapshot {
+	if level != sql.LevelDefault && level != r.isolation && r.branch != nil {
 		return nil, r.refuse("an inner transaction asks for " + level.String() + "; pass that level to WithIsolation")
 	}
 	statement := "SAVEPOINT assent_inner"
-	if options.ReadOnly && !r.xa && !r.scope.isSnapshot {
+	if options.ReadOnly && !r.xa && r.branch != nil {
 		statement += "; SET TRANSACTION READ ONLY"
 	}
 	p := &savepoint{session: s, ctx: ctx, hadSettings: s.hasSettings}
@@ -51,26 +41,7 @@ func (p *savepoint) before(query string) error {
 	} else if r := p.session.route; !r.xa && setsLocally(query) {
 		return r.refuse("a local setting would outlast its inner transaction; make it directly in the block")
 	}
-	if verb, name := savepointIn(query); name != "" {
-		p.session.change(func() { p.follow(verb, name) })
-	}
 	return nil
-}
-
-func (p *savepoint) follow(verb, name string) {
-	last := len(p.marks) - 1
-	for last >= 0 && p.marks[last].name != name {
-		last--
-	}
-	switch {
-	case verb == "SAVEPOINT":
-		p.marks = append(p.marks, mark{name, len(p.hooks)})
-	case last >= 0 && verb == "RELEASE":
-		p.marks = p.marks[:last]
-	case last >= 0:
-		drop(p.hooks[p.marks[last].hooks:])
-		p.marks = p.marks[:last+1]
-	}
 }
 
 func (p *savepoint) Commit() error {
@@ -116,7 +87,7 @@ func (p *savepoint) undo() {
 	if p.hasEnded {
 		return
 	}
-	p.session.change(func() { p.hasEnded = true; drop(p.hooks) })
+	p.session.change(func() { p.hasEnded = true })
 	_ = p.session.endCopy()
 	r := p.session.route
 	if err := r.exec("ROLLBACK TO SAVEPOINT assent_inner", "RELEASE SAVEPOINT assent_inner"); err != nil {

@@ -1,6 +1,7 @@
 package assent
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"database/sql/driver"
@@ -38,9 +39,6 @@ func (s *session) run(ctx context.Context, query string, work func() error) erro
 	}
 	return r.whileOpen(func() error {
 		s.statements++
-		if r.branch != nil {
-			r.branch.noteEntry(true)
-		}
 		if s.savepoint != nil {
 			if err := s.savepoint.before(query); err != nil {
 				return err
@@ -90,7 +88,7 @@ func (s *session) discard() {
 	r := s.route
 	_ = r.whileOpen(func() error {
 		if s.statements > 0 {
-			r.server.isRetired.Store(true)
+			r.server().isRetired.Store(true)
 		}
 		if s.hasSettings {
 			return r.refuse("a connection with settings was discarded, but the block continues on it; " +
@@ -152,8 +150,13 @@ func (s *session) endCopy() error {
 
 // unwrap returns the block's connection, or nil.
 func (s *session) unwrap() driver.Conn {
-	if s.run(context.Background(), "", func() error { return nil }) != nil {
+	if s.run(context.Background(), "", func() error {
+		if c := s.route.branch; c != nil { // The block does not see what follows, so it assumes a write.
+			return c.locked(c.life, func(ctx context.Context) error { return cmp.Or(c.member.Before(""), c.admit(ctx, "")) })
+		}
+		return nil
+	}) != nil {
 		return nil
 	}
-	return s.route.server.Unwrap()
+	return s.route.server().Unwrap()
 }

@@ -23,18 +23,23 @@ type typeMap struct {
 
 // typeMapOf returns nil for other drivers.
 func typeMapOf(conn driver.Conn) *typeMap {
-	value := reflect.ValueOf(conn)
-	for _, name := range []string{"Conn", "TypeMap", "Copy"} {
+	if types, ok := callMethods(conn, "Conn", "TypeMap", "Copy").(pgxTypes); ok {
+		return &typeMap{pgxTypes: types}
+	}
+	return nil
+}
+
+// callMethods calls each method on the result of the one before it. It returns nil if one is missing.
+func callMethods(receiver any, names ...string) any {
+	value := reflect.ValueOf(receiver)
+	for _, name := range names {
 		method := value.MethodByName(name)
 		if !method.IsValid() || method.Type().NumIn() != 0 || method.Type().NumOut() != 1 {
 			return nil
 		}
 		value = method.Call(nil)[0]
 	}
-	if types, ok := value.Interface().(pgxTypes); ok {
-		return &typeMap{pgxTypes: types}
-	}
-	return nil
+	return value.Interface()
 }
 
 // ScanColumn lets a block scan into slices, maps and structs, as pgx does from Go 1.27 on.

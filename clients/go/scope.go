@@ -5,9 +5,10 @@ import (
 	"database/sql"
 	"fmt"
 	"maps"
-	"slices"
 	"sync"
 	"sync/atomic"
+
+	"assent.example/assent/internal/branch"
 )
 
 // DB returns a database whose statements all run in the block, even without its context, and fail after it. The block
@@ -17,32 +18,85 @@ func (b *Block) DB(database string) *sql.DB { return b.scope.db(database) }
 // DB is [Block.DB] for a snapshot.
 func (p *Point) DB(database string) *sql.DB { return p.scope.db(database) }
 
-// Outside returns a context that has the deadline and the values of ctx, but belongs to no block. A statement with it
-// uses a connection of its own, does not see the block's writes, and commits separately.
+// Outside returns a context that has the deadline and the values of ctx, but belongs to no block. A statement, a block
+// or a [Txn] with it uses a connection of its own, does not see the block's writes, and commits separately.
 func Outside(ctx context.Context) context.Context { return scopedContext{ctx, outside} }
 
 var outside = &scope{isOutside: true}
 
-// forBranch returns the context with which a block begins its own transaction. A connector then stores the connection.
-func forBranch(ctx context.Context, server **serverConn) context.Context {
-	return scopedContext{ctx, &scope{isOutside: true, branch: server}}
+// CheckOutside precedes work that cannot join a block. If the context or the calling goroutine belongs to a running
+// block or snapshot, and the context does not come from [Outside], it fails that block and returns [ErrRefused]. The
+// problem is the start of the error's message.
+func CheckOutside(ctx context.Context, problem string) error {
+	return enclosingScope(ctx).refuseSeparate(problem)
+}
+
+// checkCommit is CheckOutside for work that a snapshot allows.
+func checkCommit(ctx context.Context, problem string) error {
+	if s := enclosingScope(ctx); s != nil && s.block != nil {
+		return s.refuseSeparate(problem)
+	}
+	return nil
+}
+
+func (s *scope) refuseSeparate(problem string) error {
+	if s == nil {
+		return nil
+	}
+	return s.fail(invalid("%s, or pass assent.Outside(ctx) for separate work", problem))
+}
+
+var (
+	goroutineScopes sync.Map // the scope of each goroutine that runs the function of a block or a snapshot
+	occupants       atomic.Int32
+)
+
+// enclosingScope returns nil if work with this context may commit on its own.
+func enclosingScope(ctx context.Context) *scope {
+	s := scopeOf(ctx)
+	if s != nil && s.isOutside {
+		return nil
+	} else if s != nil && (s.is(stateOpen) || s.block != nil && s.is(stateEnding, statePreparing, stateRequested)) {
+		return s
+	} else if occupants.Load() == 0 { // Identifying the goroutine takes microseconds.
+		return nil
+	}
+	found, _ := goroutineScopes.Load(goroutineID())
+	s, _ = found.(*scope)
+	return s
+}
+
+// occupy lets the scope refuse the separate work of the calling goroutine, until the result is called.
+func (s *scope) occupy() (leave func()) {
+	id := goroutineID()
+	outer, isNested := goroutineScopes.Swap(id, s)
+	occupants.Add(1)
+	return func() {
+		if occupants.Add(-1); isNested {
+			goroutineScopes.Store(id, outer)
+		} else {
+			goroutineScopes.Delete(id)
+		}
+	}
 }
 
 // scope is what a context says about its statements. Usually, they belong to a running block or snapshot.
 type scope struct {
-	isOutside  bool
-	branch     **serverConn
-	isSnapshot bool
-	outer      *scope                            // the snapshot in which the block runs, or nil
-	routes     atomic.Pointer[map[string]*route] // For the databases from OpenDB. An inner block replaces the map.
-	block      *Block                            // It is nil in a snapshot.
-	closers    []func()
-	pools      poolWatch
+	isOutside bool
+	client    *Client
+	outer     *scope                            // the snapshot in which the block runs, or nil
+	routes    atomic.Pointer[map[string]*route] // For the databases from OpenDB. An inner block replaces the map.
+	block     *Block                            // It is nil in a snapshot.
 
-	isOver    atomic.Bool
+	state     atomic.Value
 	violation atomic.Pointer[Error] // It fails the block even if the block ignores the error.
-	mutex     sync.Mutex
-	hooks     []*hook
+	mutex     sync.Mutex            // It guards the block's operations, its history, and its notes on statements.
+}
+
+func (c *Client) newScope(block *Block) *scope {
+	s := &scope{client: c, block: block}
+	s.state.Store(stateOpen)
+	return s
 }
 
 type scopeKey struct{}
@@ -55,16 +109,10 @@ type scopedContext struct {
 func (c scopedContext) Value(key any) any {
 	if key == (scopeKey{}) {
 		return c.scope
+	} else if key == (branch.AdmittedKey{}) {
+		return c.scope.isOutside
 	}
 	return c.Context.Value(key)
-}
-
-// Done is called by every driver, and so shows on which pools the context is used.
-func (c scopedContext) Done() <-chan struct{} {
-	if c.scope.isRunning() {
-		c.scope.pools.watch()
-	}
-	return c.Context.Done()
 }
 
 // scopeOf returns nil for a context that knows of no block.
@@ -73,7 +121,7 @@ func scopeOf(ctx context.Context) *scope {
 	return s
 }
 
-func (s *scope) isRunning() bool { return s != nil && !s.isOutside && !s.isOver.Load() }
+func (s *scope) isRunning() bool { return s != nil && !s.isOutside && s.is(stateOpen) }
 
 // runningBlock returns nil unless the scope is that of a block whose function is running.
 func (s *scope) runningBlock() *Block {
@@ -114,75 +162,40 @@ func (s *scope) db(database string) *sql.DB {
 	return r.db()
 }
 
-// newScope calls describe for each database that comes from OpenDB.
-func (c *Client) newScope(databases Databases, isSnapshot bool, describe func(name string) *route) *scope {
-	s := &scope{isSnapshot: isSnapshot, pools: poolWatch{client: c, hasMany: len(databases) > 2}}
-	for name, database := range databases {
-		if own, _ := database.(sqlDatabase); own.connector == nil {
-			s.pools.unrouted = append(s.pools.unrouted, name)
-		}
-	}
-	s.addRoutes(databases, describe)
-	return s
-}
-
-// addRoutes also leads the statements of the calling goroutine to the routes, until serve returns.
+// addRoutes calls describe for each database that comes from OpenDB.
 func (s *scope) addRoutes(databases Databases, describe func(name string) *route) {
-	routes, goroutine := map[string]*route{}, sync.OnceValue(goroutineID)
+	routes := map[string]*route{}
 	maps.Copy(routes, s.allRoutes())
-	s.mutex.Lock()
-	defer s.mutex.Unlock()
 	for name, database := range databases {
-		own, _ := database.(sqlDatabase)
-		if own.connector == nil {
-			continue
+		if own, ok := database.(sqlDatabase); ok {
+			r := describe(name)
+			r.name, r.scope, r.connector = name, s, own.connector
+			r.turn, r.ended = make(chan struct{}, 1), make(chan struct{})
+			r.db = sync.OnceValue(r.openDB)
+			routes[name] = r
+			r.connector.pool.countBlock(1)
 		}
-		r := describe(name)
-		r.name, r.scope, r.patience, r.connector = name, s, s.pools.client.timeout, own.connector
-		r.turn, r.ended = make(chan struct{}, 1), make(chan struct{})
-		r.db = sync.OnceValue(r.openDB)
-		routes[name] = r
-		outer, isNested := r.connector.goroutines.Swap(goroutine(), r)
-		r.count(1)
-		s.closers = append(s.closers, func() {
-			if r.connector.goroutines.Delete(goroutine()); isNested {
-				r.connector.goroutines.Store(goroutine(), outer)
-			}
-			r.close()
-			r.count(-1)
-		})
 	}
 	s.routes.Store(&routes)
 }
 
-// serve calls the block with a context that leads to the routes, and closes them afterwards.
-func (s *scope) serve(ctx context.Context, block func(context.Context) error) (err error) {
+// serve calls the function with a context that leads to the routes, and closes them afterwards. The function stop
+// precedes that, and must prevent further routes.
+func (s *scope) serve(ctx context.Context, function func(context.Context) error, stop func()) (err error) {
 	if outer := scopeOf(ctx); outer.isRunning() {
 		s.outer = outer
 	}
+	defer s.occupy()()
 	defer func() {
-		s.isOver.Store(true)
+		stop()
+		for _, r := range s.allRoutes() {
+			r.close()
+			r.connector.pool.countBlock(-1)
+		}
+		s.move(stateEnding)
 		if violation := s.violation.Load(); violation != nil && (err == nil || hasReason(err, "ROLLED_BACK")) {
 			err = violation
 		}
 	}()
-	defer func() {
-		s.mutex.Lock()
-		closers := s.closers
-		s.mutex.Unlock()
-		for _, closeRoute := range slices.Backward(closers) {
-			closeRoute()
-		}
-	}()
-	return s.pools.judge(block(scopedContext{ctx, s}), s.isSnapshot)
-}
-
-func (r *route) count(change int32) {
-	r.connector.pool.countBlock(change)
-	if r.tx != nil {
-		r.connector.pool.holders.Add(change)
-	}
-	if r.scope.isSnapshot {
-		r.connector.snapshots.Add(change)
-	}
+	return function(scopedContext{ctx, s})
 }

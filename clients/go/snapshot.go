@@ -44,7 +44,6 @@ func (p *Point) Conn(database string) SnapshotConn {
 	if !ok {
 		panic(fmt.Sprintf("assent: the database %q was not passed to Snapshot", database))
 	}
-	p.scope.pools.noteAsked(database)
 	return conn
 }
 
@@ -72,8 +71,8 @@ func PauseLimit(d time.Duration) SnapshotOption {
 func (c *Client) Snapshot(ctx context.Context, databases Databases, block func(context.Context, *Point) error,
 	options ...SnapshotOption) error {
 	names := slices.Sorted(maps.Keys(databases))
-	if scopeOf(ctx).runningBlock() != nil {
-		return invalid("a snapshot cannot be taken inside an atomic block; pass assent.Outside(ctx)")
+	if err := checkCommit(ctx, "a snapshot cannot be taken inside an atomic block; take it before the block"); err != nil {
+		return err
 	} else if err := checkBlock(databases, atomicOptions{within: time.Second}); err != nil {
 		return err
 	}
@@ -95,11 +94,12 @@ func (c *Client) Snapshot(ctx context.Context, databases Databases, block func(c
 			return err
 		}
 	}
-	p.scope = c.newScope(databases, true, func(name string) *route {
+	p.scope = c.newScope(nil)
+	p.scope.addRoutes(databases, func(name string) *route {
 		own := p.conns[name].(sqlSnapshot)
-		return &route{tx: own.tx, server: own.server}
+		return &route{tx: own.tx, server: func() *serverConn { return own.server }}
 	})
-	if err := p.scope.serve(ctx, func(ctx context.Context) error { return block(ctx, p) }); err != nil {
+	if err := p.scope.serve(ctx, func(ctx context.Context) error { return block(ctx, p) }, func() {}); err != nil {
 		return err
 	}
 	for name, conn := range p.conns {

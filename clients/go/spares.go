@@ -9,10 +9,9 @@ import (
 // offer is a gateway's answer with a name.
 type offer struct {
 	Branch
-	KeepMs    uint32  `json:"keep_ms"`
-	OverlapMs *uint32 `json:"overlap_ms"`
-	Template  *template
-	Impaired  bool
+	KeepMs   uint32 `json:"keep_ms"`
+	Template *template
+	Impaired bool
 }
 
 // spare is a name under which nothing has been prepared.

@@ -158,6 +158,8 @@ type request struct {
 	// The call may outlast this context of its caller, but only while a copy is in doubt. It may be nil.
 	caller context.Context
 	next   []*offer // The answer has these names for the next block.
+	// The answer has these names of the databases and services of the commit.
+	committedIn []string
 }
 
 func (r *request) decides() bool { return r.method == http.MethodPut || r.method == http.MethodDelete }
@@ -236,6 +238,7 @@ func failureOf(response *http.Response, body []byte) *Error {
 		Sustained, Repeatable                   bool
 		RetryAfter                              uint32 `json:"retry_after"`
 		Closed                                  closed
+		CommittedIn                             []string `json:"committed_in"`
 	}
 	if json.Unmarshal(body, &answer) != nil || answer.Reason == "" || status == http.StatusOK ||
 		!slices.Contains([]string{"aborted", "refused", "unknown", "mixed"}, answer.Status) {
@@ -246,7 +249,8 @@ func failureOf(response *http.Response, body []byte) *Error {
 		answer.Message = "the gateway is older than this package; upgrade all gateways before the packages"
 	}
 	e := &Error{Kind: ErrRefused, Reason: answer.Reason, Message: answer.Message, TxID: answer.TxID,
-		SQLState: answer.SQLState, retryAt: retryTime(response), outcome: answer.Outcome, answeredID: answer.ID}
+		SQLState: answer.SQLState, retryAt: retryTime(response), outcome: answer.Outcome, answeredID: answer.ID,
+		committedIn: answer.CommittedIn}
 	if answer.Status == "refused" || answer.Status == "aborted" {
 		e.RetryAfter, e.sustained = time.Duration(answer.RetryAfter)*time.Second, answer.Sustained
 		e.closed, e.isRepeatable = answer.Closed, answer.Repeatable
@@ -321,7 +325,7 @@ func (c *Client) call(ctx context.Context, r *request, answer any) error {
 	for g := c.choose(nil); g != nil && ctx.Err() == nil; g = tries.waitForGateway(ctx, c) {
 		limit := max(min(time.Until(tries.end), c.timeout/3, 299*time.Second), time.Millisecond)
 		if r.brief {
-			limit = min(limit, time.Second)
+			limit = min(limit, outageLimit)
 		}
 		if failure = c.attempt(ctx, g, r, limit, time.Now().Before(tries.urgentUntil), answer); ctx.Err() == nil {
 			c.note(g, healthAfter(failure))

@@ -1,6 +1,7 @@
 package assent
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -23,20 +24,31 @@ type Ops struct {
 	snapshot Timestamp
 	label    string
 	err      error
-	sealed   bool // No commit will send further operations.
+	block    *Block // It is nil in a Txn.
 }
 
-func (o *Ops) add(members op) {
-	if o.sealed {
-		panic("assent: cannot add an operation, because the block has ended; wait for its goroutines before it returns")
+func (o *Ops) add(members op, written ...string) {
+	if b := o.block; b != nil {
+		b.scope.mutex.Lock()
+		defer b.scope.mutex.Unlock()
+		b.record(&step{ops: len(o.ops), written: len(o.written)})
 	}
-	o.ops = append(o.ops, members)
+	o.ops, o.written = append(o.ops, members), append(o.written, written...)
 }
 
 func (o *Ops) write(key string, members op) {
 	members["key"] = data(key)
-	o.written = append(o.written, key)
-	o.add(members)
+	o.add(members, key)
+}
+
+// participants returns the databases and services that the statements and calls name.
+func (o *Ops) participants() (names []string) {
+	for _, each := range o.ops {
+		if name, ok := cmp.Or(each["database"], each["service"]).(string); ok {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // Put writes a value.
@@ -231,8 +243,12 @@ func (c *Client) newID() string {
 	return fmt.Sprintf("%s%012x%016x%08x", c.idPrefix, time.Now().UnixMilli(), rand.Uint64(), rand.Uint32())
 }
 
-// Commit commits the transaction at most once. After [ErrUnknown], call it again to learn the outcome.
+// Commit commits the transaction at most once. After [ErrUnknown], call it again to learn the outcome. Inside
+// a block, it is refused unless the context comes from [Outside].
 func (t *Txn) Commit(ctx context.Context) (commit *Commit, err error) {
+	if err := checkCommit(ctx, "a Txn would commit separately from the running block; add its operations to the block"); err != nil {
+		return nil, err
+	}
 	isNew, began := t.ID == t.unsent && t.err == nil, time.Now()
 	if isNew {
 		refusal := t.client.entrance.check(&t.Ops, t.ID)

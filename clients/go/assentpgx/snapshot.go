@@ -2,6 +2,7 @@ package assentpgx
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -22,20 +23,23 @@ func PointTx(point *assent.Point, database string) pgx.Tx {
 type snapshotConn struct{ *branchConn }
 
 func (d database) Connect(ctx context.Context) (assent.SnapshotConn, error) {
-	c := snapshotConn{&branchConn{}}
-	return c, d.acquire(ctx, c.branchConn)
+	c, err := d.acquire(ctx)
+	if err == nil {
+		stateOf(c.conn).isOutside = true
+	}
+	return snapshotConn{c}, err
 }
 
 func (c snapshotConn) Begin(ctx context.Context, statements []string) (err error) {
 	if !strings.HasPrefix(statements[0], "BEGIN") {
-		return errNotPostgreSQL
+		return errors.New("the participant's database is not PostgreSQL")
 	}
 	c.tx, err = c.conn.BeginTx(ctx, pgx.TxOptions{BeginQuery: strings.Join(statements, "; ")})
 	return err
 }
 
 func (c snapshotConn) HasRows(ctx context.Context, statement string) (bool, error) {
-	rows, err := c.counting(ctx)(statement)
+	rows, err := c.Exec(ctx, statement)
 	return rows > 0, err
 }
 

@@ -7,7 +7,6 @@ import (
 )
 
 const (
-	notAllowed   = "SELECT pg_catalog.current_setting('COMMIT and ROLLBACK are not allowed inside an atomic block')"
 	escapeString = `'(?:[^'\\]|\\.|''|'(?:[ \t]*(?:--[^\n\r]*)?[\n\r])+[ \t]*')*'?`
 	otherToken   = `"[^"]*"?|--[^\n\r]*|/\*|\$(?:[A-Za-z_[:^ascii:]][\w[:^ascii:]]*)?\$|[A-Za-z_[:^ascii:]][\w$[:^ascii:]]*`
 )
@@ -26,34 +25,36 @@ var (
 	escapingToken = regexp.MustCompile(`(?s)[eE]?` + escapeString + `|` + otherToken)
 )
 
-// Guard returns the statements of a block unchanged, unless one of them would end its transaction. It then returns a
-// statement that fails in the server, so that the block cannot commit even if it ignores the error.
-func Guard(statements string) string {
+// EndsTransaction reports whether one of the statements would end the transaction.
+func EndsTransaction(statements string) bool {
 	if !keyword.MatchString(statements) {
-		return statements
+		return false
 	}
 	for _, code := range readingsOf(statements) {
 		for _, found := range ending.FindAllStringSubmatch(functionBody.ReplaceAllString(code, ""), -1) {
 			if isSavepoint := found[1] != ""; !isSavepoint {
-				return notAllowed
+				return true
 			}
 		}
 	}
-	return statements
+	return false
 }
+
+// WithoutText replaces each string and comment with a space, and keeps the names.
+func WithoutText(statements string) string { return codeOf(statements, standardToken, true) }
 
 // readingsOf returns the code under both values of standard_conforming_strings, which lib/pq does not keep. It omits a
 // malformed reading, because the server would then run none of the statements.
 func readingsOf(text string) []string {
 	if !strings.Contains(text, `\'`) {
-		return []string{codeOf(text, standardToken)}
+		return []string{codeOf(text, standardToken, false)}
 	}
-	both := []string{codeOf(text+"\n;", standardToken), codeOf(text+"\n;", escapingToken)}
+	both := []string{codeOf(text+"\n;", standardToken, false), codeOf(text+"\n;", escapingToken, false)}
 	return slices.DeleteFunc(both, malformed.MatchString)
 }
 
 // codeOf replaces each quotation and comment with a space.
-func codeOf(text string, token *regexp.Regexp) string {
+func codeOf(text string, token *regexp.Regexp, keepsNames bool) string {
 	var code strings.Builder
 	for at := token.FindStringIndex(text); at != nil; at = token.FindStringIndex(text) {
 		found := text[at[0]:at[1]]
@@ -63,7 +64,7 @@ func codeOf(text string, token *regexp.Regexp) string {
 			text = afterComment(text)
 		} else if found[0] == '$' {
 			_, text, _ = strings.Cut(text, found)
-		} else if !strings.ContainsAny(found, `'"-`) {
+		} else if !strings.ContainsAny(found, `'"-`) || keepsNames && found[0] == '"' {
 			code.WriteString(found)
 			continue
 		}

@@ -1,88 +1,58 @@
-// Package postgresql has the statements that both adapters run in PostgreSQL.
+// Package postgresql has the operations that both adapters run in PostgreSQL.
 //
-// A savepoint encloses the block, and shows afterwards whether the transaction is still the same. Where possible, a
-// cursor also makes COMMIT fail. docs/internals/databases.md explains both.
+// A savepoint encloses the block, and shows afterwards whether the transaction is still the same.
+// docs/internals/databases.md explains it.
 package postgresql
 
 import (
+	"context"
 	"database/sql"
+	"database/sql/driver"
 	"errors"
 	"fmt"
 	"math/rand/v2"
 	"strings"
 	"sync/atomic"
 
+	"assent.example/assent/internal/branch"
 	"assent.example/assent/internal/rules"
 )
 
 const (
-	// ForbidCommit makes a later COMMIT roll back. It takes the transaction's snapshot.
-	ForbidCommit = rules.ForbidCommit
-	// AllowCommit undoes ForbidCommit.
-	AllowCommit = "CLOSE assent_block"
-	savepoint   = "SAVEPOINT assent_block"
-	// Commit closes a bracket from OpenWith, and commits. Pass its error to Note.
-	Commit = "RELEASE " + savepoint + "; COMMIT"
-	// LevelTooHigh is the SQLSTATE of the division by zero in requireReadCommitted.
-	LevelTooHigh         = "22012"
-	requireReadCommitted = "SELECT 1 / (NOT EXISTS (" + rules.IsAboveReadCommitted + "))::int"
+	savepoint = "SAVEPOINT assent_block"
+	minMark   = 1 << 52
+	maxPID    = 1 << 22 // A pooler announces a random number of 31 or 32 bits in place of a process id.
 )
 
 // ErrEnded means that the block has ended the transaction itself.
 var ErrEnded = errors.New("the block ended its transaction, so some of its statements may have committed")
 
-// Exec sends statements as one message, and returns the row count of the last.
-type Exec func(statements string) (int64, error)
-
-// Bracket runs the statements before and after one block.
-type Bracket struct {
-	// ForbidsCommit says whether ForbidCommit is in force.
-	ForbidsCommit bool
-	// Ended says whether the block was found to have ended the transaction.
-	Ended  bool
-	open   bool
-	closed bool
-	mark   string // the statement that marks the transaction and a semicolon, or ""
-}
-
-const (
-	minMark = 1 << 52
-	maxPID  = 1 << 22 // A pooler announces a random number of 31 or 32 bits in place of a process id.
-)
-
-var hasSeenPooler atomic.Bool
-
 // NewMark returns a random number that identifies a session in any kind of server.
 func NewMark() uint64 { return minMark + rand.Uint64N(minMark) }
 
-// AskForPooler precedes the first transaction of a connection or a pool, because a pooler's random number can look like
-// a process id.
-func AskForPooler(exec Exec, pid uint64) error {
-	if pid == 0 || pid > maxPID || hasSeenPooler.Load() {
-		return nil
-	}
-	rows, err := exec(fmt.Sprintf(rules.IsOwnProcess, fmt.Sprint(pid)))
-	if err == nil && rows == 0 {
-		hasSeenPooler.Store(true)
-	}
-	return err
+// Pooler remembers for one pool of the application whether its connections lead to a pooler.
+type Pooler struct{ wasAsked, isSeen atomic.Bool }
+
+// Branch is a block's transaction.
+type Branch struct {
+	// Exec sends statements as one message, and returns the row count of the last.
+	Exec func(ctx context.Context, statements string) (int64, error)
+	// Start begins the transaction, and sends the statements in it. It returns the driver's object if that must end it.
+	Start  func(ctx context.Context, statements string) (driver.Tx, error)
+	Pooler *Pooler
+	// Session has the process id that the driver knows, or 0. Begin may replace it with a mark.
+	Session branch.Session
+	// IsIdle says whether the connection is known to be outside any transaction.
+	IsIdle bool
+
+	outer        driver.Tx
+	hasSavepoint bool
+	wasEnded     bool   // The block was found to have ended the transaction.
+	prepared     string // the name, after the prepare
 }
 
-// MarkUnlessDirect precedes the opening. It takes the process id that the driver has, or 0, and returns the mark that
-// the transaction will show, or 0.
-func (b *Bracket) MarkUnlessDirect(pid uint64) uint64 {
-	if pid > maxPID {
-		hasSeenPooler.Store(true)
-	} else if pid != 0 && !hasSeenPooler.Load() {
-		return 0
-	}
-	mark := NewMark()
-	b.mark = fmt.Sprintf(rules.ShowMark, fmt.Sprint(mark)) + "; "
-	return mark
-}
-
-// Begin returns the statement that begins a transaction.
-func Begin(options sql.TxOptions) string {
+// BeginStatement returns the statement that begins a transaction.
+func BeginStatement(options sql.TxOptions) string {
 	begin := "BEGIN"
 	if options.Isolation != sql.LevelDefault {
 		begin += " ISOLATION LEVEL " + strings.ToUpper(options.Isolation.String())
@@ -93,109 +63,117 @@ func Begin(options sql.TxOptions) string {
 	return begin
 }
 
-// Open sends the prefix in the same request, which begins the transaction unless the driver has done so. Above READ
-// COMMITTED, the snapshot must be left to the block's first query. If the session's default turns out to be such a
-// level, the transaction therefore begins again without the cursor.
-func (b *Bracket) Open(exec Exec, prefix string, level sql.IsolationLevel) error {
-	b.open = true
-	prefix += b.mark
-	statements := prefix + savepoint
-	if level <= sql.LevelReadCommitted {
-		higher, err := exec(prefix + ForbidCommit + "; " + savepoint + "; " + rules.IsAboveReadCommitted)
-		if b.ForbidsCommit = higher == 0; err != nil || b.ForbidsCommit {
+// Begin takes no snapshot. It asks once for a pooler, whose random number can look like a process id.
+func (b *Branch) Begin(ctx context.Context) (err error) {
+	pid, statements := b.Session.Number, savepoint
+	if pid > maxPID {
+		b.Pooler.isSeen.Store(true)
+	} else if pid != 0 && !b.Pooler.wasAsked.Load() {
+		rows, err := b.Exec(ctx, fmt.Sprintf(rules.IsOwnProcess, fmt.Sprint(pid)))
+		if err != nil {
 			return err
 		}
-		statements = "ROLLBACK AND CHAIN; " + b.mark + savepoint
+		b.Pooler.isSeen.CompareAndSwap(false, rows == 0)
+		b.Pooler.wasAsked.Store(true)
 	}
-	_, err := exec(statements)
+	if pid == 0 || b.Pooler.isSeen.Load() {
+		b.Session.Number, b.Session.Mark = 0, NewMark()
+		statements = fmt.Sprintf(rules.ShowMark, fmt.Sprint(b.Session.Mark)) + "; " + savepoint
+	}
+	b.outer, err = b.Start(ctx, statements)
+	b.hasSavepoint = err == nil
 	return err
 }
 
-// OpenWith replaces Open for a request whose result is hidden. It extends BEGIN, and does not forbid a commit.
-func (b *Bracket) OpenWith(begin string) string {
-	b.open = true
-	return begin + "; " + b.mark + savepoint
-}
-
-// OpenForbidding is like OpenWith, but forbids a commit. Above READ COMMITTED, the request fails with LevelTooHigh.
-func (b *Bracket) OpenForbidding(begin string) string {
-	b.ForbidsCommit = true
-	return b.OpenWith(begin+"; "+ForbidCommit) + "; " + requireReadCommitted
-}
-
-// closeWith closes the bracket if necessary, and runs the statements in the same round trip.
-func (b *Bracket) closeWith(exec Exec, statements string) (int64, error) {
-	if !b.closed {
-		if b.ForbidsCommit {
-			statements = AllowCommit + "; " + statements
-		}
+// check sends the statements, which run only if the block's transaction is intact.
+func (b *Branch) check(ctx context.Context, statements string) (int64, error) {
+	if b.hasSavepoint {
 		statements = "RELEASE " + savepoint + "; " + statements
 	}
-	b.closed = true
-	count, err := exec(statements)
-	b.Note(err)
+	count, err := b.Exec(ctx, statements)
+	b.note(err)
 	return count, err
 }
 
-// Close checks that the block's transaction is intact, and allows a commit.
-func (b *Bracket) Close(exec Exec) (err error) {
-	if !b.closed {
-		_, err = b.closeWith(exec, "SELECT 1")
-	}
-	return err
+// note records the result of a statement that refers to the savepoint.
+func (b *Branch) note(err error) {
+	const inFailedTransaction, noTransaction, noSavepoint = "25P02", "25P01", "3B001"
+	state := State(err)
+	b.hasSavepoint = state == inFailedTransaction
+	b.wasEnded = b.wasEnded || state == noTransaction || state == noSavepoint
 }
 
-// HasWritten closes the bracket, and asks whether the transaction has written or locked a row.
-func (b *Bracket) HasWritten(exec Exec) (bool, error) {
-	count, err := b.closeWith(exec, rules.HasOnlyRead)
+// HasWritten also returns true after a row lock.
+func (b *Branch) HasWritten(ctx context.Context) (bool, error) {
+	count, err := b.check(ctx, rules.HasOnlyRead)
 	return count != 1, err
 }
 
-// Prepare prepares the branch. If the driver has a transaction of its own, Prepare then begins an empty one for the
-// driver's rollback to end. The driver therefore never sees an unexpected state.
-func (b *Bracket) Prepare(exec Exec, statements []string, driverHasTx bool) error {
+// Prepare leaves an empty transaction to the driver's object, so that the driver never sees an unexpected state.
+func (b *Branch) Prepare(ctx context.Context, name string, statements []string) error {
 	request := strings.Join(statements, "; ")
-	if driverHasTx {
+	if b.outer != nil {
 		request += "; BEGIN"
 	}
-	_, err := b.closeWith(exec, request)
+	_, err := b.check(ctx, request)
+	if err == nil && b.outer != nil {
+		err = b.outer.Rollback()
+	}
+	if b.IsIdle = err == nil; b.IsIdle {
+		b.prepared = name
+	}
+	return err
+}
+
+// Commit takes one request, unless the driver's object must commit.
+func (b *Branch) Commit(ctx context.Context) (rejected bool, err error) {
+	if b.outer == nil {
+		_, err = b.check(ctx, "COMMIT")
+	} else if _, err = b.check(ctx, "SELECT 1"); err != nil {
+		return true, err
+	} else {
+		err = b.outer.Commit()
+	}
+	var unsent interface{ SafeToRetry() bool }
+	if b.wasEnded || b.hasSavepoint || errors.As(err, &unsent) && unsent.SafeToRetry() {
+		return true, err
+	} else if isRejection(err) {
+		_, lost := b.Exec(ctx, ";")
+		rejected = lost == nil
+	}
+	b.IsIdle = err == nil || rejected
+	return rejected, err
+}
+
+// Rollback returns ErrEnded if the transaction is no longer the block's. That check also works after an error.
+func (b *Branch) Rollback(ctx context.Context) (err error) {
+	if b.prepared != "" {
+		count, err := b.Exec(ctx, fmt.Sprintf(rules.IsPrepared, b.prepared))
+		if count > 0 {
+			_, err = b.Exec(ctx, "ROLLBACK PREPARED '"+b.prepared+"'")
+		}
+		b.IsIdle = err == nil || isRejection(err) // Assent may have ended the branch meanwhile.
+		return err
+	} else if b.IsIdle {
+		return nil
+	} else if b.hasSavepoint {
+		_, err = b.Exec(ctx, "ROLLBACK TO "+savepoint)
+		b.note(err)
+	}
+	if b.outer != nil {
+		err = b.outer.Rollback()
+	} else {
+		_, err = b.Exec(ctx, "ROLLBACK")
+	}
+	if b.IsIdle = err == nil; b.wasEnded {
+		return ErrEnded
+	}
 	return err
 }
 
-// Verify precedes a rollback, and sets Ended. It also works in a transaction that has failed.
-func (b *Bracket) Verify(exec Exec) {
-	if b.open {
-		_, err := exec("ROLLBACK TO " + savepoint)
-		b.Note(err)
-	}
-}
-
-// Note records the result of a statement that refers to the savepoint.
-func (b *Bracket) Note(err error) {
-	const inFailedTransaction, noTransaction, noSavepoint = "25P02", "25P01", "3B001"
-	state := State(err)
-	b.open = state == inFailedTransaction
-	// A sql.Tx does not show whether it was committed or rolled back.
-	b.Ended = b.Ended || state == noTransaction || state == noSavepoint ||
-		!b.ForbidsCommit && errors.Is(err, sql.ErrTxDone)
-}
-
-// IsRejection reports whether an error proves that its statement had no effect, provided that the session survives.
-func IsRejection(err error) bool { return !rules.InconclusiveState.MatchString(State(err)) }
-
-// Matches reports whether these statements begin a branch in PostgreSQL.
-func Matches(begin []string) bool { return len(begin) == 1 && begin[0] == "BEGIN" }
-
-// RollbackPrepared returns the statement that rolls a prepared branch back.
-func RollbackPrepared(name string) string { return "ROLLBACK PREPARED '" + name + "'" }
-
-// Withdraw rolls a branch back if it is still prepared.
-func Withdraw(exec Exec, name string) error {
-	count, err := exec(fmt.Sprintf(rules.IsPrepared, name))
-	if count > 0 {
-		_, err = exec(RollbackPrepared(name))
-	}
-	return err
+// isRejection reports whether an error proves that its statement had no effect, provided that the session survives.
+func isRejection(err error) bool {
+	return err != nil && !rules.InconclusiveState.MatchString(State(err))
 }
 
 // State returns the SQLSTATE of a driver's error, or "".

@@ -4,6 +4,35 @@ package rules
 
 import "regexp"
 
+// For each state of a block, the states that can follow it. The last four are the answers.
+var BlockStates = map[string][]string{
+	"open":      {"ending", "failed", "mixed"},
+	"ending":    {"preparing", "requested", "committed", "failed", "mixed"},
+	"preparing": {"requested", "failed", "mixed"},
+	"requested": {"committed", "failed", "mixed", "unknown"},
+	"committed": {"mixed"},
+	"failed":    {"mixed"},
+	"mixed":     {},
+	"unknown":   {"committed", "failed", "mixed"},
+}
+
+// A statement that starts like this does not enter its database, unless it matches the rule for locking words.
+var ReadingStart = regexp.MustCompile("(?i)^[\\s(]*((--[^\\n]*\\n|#[^\\n]*\\n|/\\*[^*]*\\*+([^*/][^*]*\\*+)*/)[\\s(]*)*(SELECT|W" +
+	"ITH|VALUES|TABLE|SHOW|SET|RESET|USE|SAVEPOINT|RELEASE|ROLLBACK|NOTIFY|LISTEN|DEC" +
+	"LARE|FETCH|CLOSE)\\b")
+
+// A statement with a locking clause, a function that is named after a lock, or an inner write enters its database.
+var LockingWords = regexp.MustCompile("(?i)\\bFOR\\s+(NO\\s+KEY\\s+|KEY\\s+)?(UPDATE|SHARE)\\b|\\bLOCK\\s+IN\\s+SHARE\\s+MODE\\b|(" +
+	"\\b|_)lock\\w{0,40}\\s*\\(|[();]\\s*(INSERT|REPLACE|UPDATE|DELETE|MERGE|LOCK|CALL|DO)" +
+	"\\s")
+
+// The last group is the name of the savepoint, without its quotes.
+var SetSavepoint = regexp.MustCompile("(?i)(^|;|\\*/|\\n)[ \\t]*SAVEPOINT\\s+[\\x22\\x60]?([^\\s;\\x22\\x60]+)")
+
+// The last group is the name of the savepoint to which the statement rolls back, without its quotes.
+var UndoSavepoint = regexp.MustCompile("(?i)(^|;|\\*/|\\n)[ \\t]*ROLLBACK\\s+((WORK|TRANSACTION)\\s+)?TO\\s+(SAVEPOINT\\s+)?[\\x" +
+	"22\\x60]?([^\\s;\\x22\\x60]+)")
+
 // The gateway gives this suffix to the later attempts of an id, so an application's own id must not have it.
 var AttemptSuffix = regexp.MustCompile("(?i)~attempt-[0-9]+$")
 
@@ -19,14 +48,6 @@ var ConflictNumbers = []int{1020, 1205, 1213, 1613, 1614, 3572}
 // MariaDB or MySQL is shutting down, or has ended the connection.
 var LossNumbers = []int{1053, 1927, 4031}
 
-// COMMIT evaluates a cursor WITH HOLD, and therefore fails. The declaration takes the snapshot.
-const ForbidCommit = "DECLARE assent_block CURSOR WITH HOLD FOR SELECT pg_catalog.current_setting('COMMIT is not allowed " +
-	"inside an atomic block')"
-
-// It returns a row if the transaction has one snapshot for all statements.
-const IsAboveReadCommitted = "SELECT 1 WHERE pg_catalog.current_setting('transaction_isolation') IN ('repeatable read', " +
-	"'serializable')"
-
 // It returns a row if the process id that a connection has announced is the server's, and not a pooler's.
 const IsOwnProcess = "SELECT 1 WHERE pg_catalog.pg_backend_pid() = %s"
 
@@ -38,9 +59,6 @@ const HasOnlyRead = "SELECT 1 WHERE NOT (pg_catalog.txid_current_if_assigned() I
 	"pg_catalog.pg_foreign_table) AND EXISTS (SELECT FROM pg_catalog.pg_locks JOIN " +
 	"pg_catalog.pg_foreign_table ON ftrelid = relation WHERE pid = pg_catalog.pg_backend_pid() AND mode " +
 	"<> 'AccessShareLock'))"
-
-// It matches the command tag of a statement that has written.
-var ChangedRows = regexp.MustCompile("(?i)^(INSERT 0|UPDATE|DELETE|MERGE) [1-9]")
 
 // It returns a row if the branch is prepared. Otherwise the server would log a rollback as an error.
 const IsPrepared = "SELECT 1 FROM pg_catalog.pg_prepared_xacts WHERE gid = '%s'"
@@ -66,6 +84,36 @@ var WritingStatement = regexp.MustCompile("(?i)^\\s*(INSERT|UPDATE|DELETE|REPLAC
 
 // The user lock proves that a session is this block's, also after a restart or a failover of the server.
 const TakeMark = "DO GET_LOCK('assent-block-%s', 0)"
+
+// A session with a user lock loses deadlocks of metadata locks, so the mark ends with the branch.
+const ReleaseMark = "DO RELEASE_LOCK('assent-block-%s')"
+
+// Below SERIALIZABLE, MariaDB frees the locks of such a statement when it prepares the branch.
+var SharedRead = regexp.MustCompile("(?i)\\bLOCK\\s+IN\\s+SHARE\\s+MODE\\b")
+
+// At REPEATABLE READ, such a statement also locks gaps unless it names its rows, and MariaDB's prepare frees those.
+var ExclusiveRead = regexp.MustCompile("(?i)\\bFOR\\s+UPDATE\\b")
+
+// An exclusive read with these words does not rely on its gaps.
+var SkippingRead = regexp.MustCompile("(?i)\\bSKIP\\s+LOCKED\\b")
+
+// An exclusive read with these words locks gaps, as does one that finds no row.
+var RangeRead = regexp.MustCompile("(?i)\\b(COUNT|SUM|MIN|MAX|AVG|EXISTS)\\s*\\(|\\b(BETWEEN|LIKE)\\b|\\bWHERE[\\s(]+[\\w.\\x" +
+	"22\\x60]+\\s*[<>]")
+
+// An exclusive read without these words locks gaps if it finds several rows.
+var ListingRead = regexp.MustCompile("(?i)\\bIN\\s*\\(|\\bOR\\b")
+
+// Its first column is the session's level in MariaDB. MySQL skips the comment, and keeps its locks at every level.
+const SessionIsolation = "SELECT /*M! @@tx_isolation, */ 'SERIALIZABLE'"
+
+// It precedes XA START in an attempt that follows a refusal for a lock that the prepare would free.
+const KeepLocks = "SET TRANSACTION ISOLATION LEVEL SERIALIZABLE"
+
+// It is the message of the reason LOCK_NOT_KEPT, and takes the database.
+const LockAdvice = "%s: MariaDB would free this block's lock on a shared row, a missing row or a range before the " +
+	"commit; use the retry function, which repeats the block at SERIALIZABLE, or lock an existing row by " +
+	"its key with FOR UPDATE"
 
 // It takes QUERY or CONNECTION, and a mark. It fails unless a session of this server holds that mark.
 const KillMarked = "KILL %s IS_USED_LOCK('assent-block-%s')"

@@ -55,18 +55,17 @@ func isDuplicate(err error) bool {
 
 func adapt() {
 	a, c, driver, within, mode := &app{}, client, "", patient, ""
+	var last *assent.Block
 	for fields := readFields(); fields[0] != ""; fields = readFields() {
 		switch fields[0] {
 		case "open":
 			a.close()
+			c.Close()
 			must(0, os.Setenv("PGOPTIONS", fields[2]))
-			a, c, driver, within = open(fields[1]), client, fields[1], patient
+			a, c, driver, within = open(fields[1]), must(assent.NewClient(gatewayURL, assent.Config{Timeout: deadline})), fields[1], patient
 			mode = ""
-		case "limited", "partial":
+		case "limited", "partial", "pair":
 			mode = fields[0]
-		case "pair": // The client must not know what earlier blocks have left unused.
-			fresh := must(assent.NewClient(gatewayURL, assent.Config{Timeout: deadline}))
-			c, fresh.OnePhase, mode = fresh, c.OnePhase, fields[0]
 		case "crowded":
 			for n := range 300 {
 				name := fmt.Sprint("unused", n)
@@ -81,9 +80,11 @@ func adapt() {
 			a = openIn("postgres", driver)
 		case "shared":
 			a.limit(2)
-		case "one-phase":
-			c = must(assent.NewClient(gatewayURL, assent.Config{Timeout: deadline}))
-			c.OnePhase = true
+		case "two-phase":
+			c.OnePhase = false
+		case "late":
+			say("ok", "error", panicOf(func() { last.Put(fields[1], nil) }))
+			continue
 		case "gateways":
 			c = must(assent.NewClient(fields[2], assent.Config{Timeout: deadline, Fallbacks: fields[3:]}))
 			within = assent.Within(must(time.ParseDuration(fields[1] + "ms")))
@@ -105,6 +106,7 @@ func adapt() {
 				databases = assent.Databases{"ledger": databases["ledger"], "shop": databases["shop"]}
 			}
 			commit, err := c.Atomic(ctx, databases, func(ctx context.Context, b *assent.Block) error {
+				last = b
 				return a.follow(ctx, cancel, c, b)
 			}, within)
 			cancel()
@@ -117,6 +119,16 @@ func adapt() {
 		}
 		fmt.Println("ok")
 	}
+}
+
+func panicOf(work func()) (err error) {
+	defer func() {
+		if value := recover(); value != nil {
+			err = fmt.Errorf("%v", value)
+		}
+	}()
+	work()
+	return nil
 }
 
 func (a *app) retry(url, timeoutMS, id, row, firstIn, first string) {
@@ -133,7 +145,7 @@ func (a *app) retry(url, timeoutMS, id, row, firstIn, first string) {
 				return err
 			}
 		}
-		if runs == 1 && firstIn != "-" {
+		if runs == 1 && firstIn != "-" || strings.HasPrefix(first, "/* always */") {
 			return a.exec(ctx, b, firstIn, first)
 		}
 		return nil
@@ -172,12 +184,22 @@ func (a *app) follow(ctx context.Context, cancel func(), c *assent.Client, b *as
 					runs++
 					return a.exec(ctx, b, fields[1], fields[2])
 				})
+		case "escape":
+			_, err = a.pools[fields[1]].ExecContext(ctx, fields[2])
+		case "inner", "independent":
+			err = inner(contextFor(ctx, fields[0]), c, fields[1], fields[2])
+		case "txn", "independent-txn":
+			txn := c.Txn()
+			txn.Put(fields[1], nil)
+			_, err = txn.Commit(contextFor(ctx, fields[0]))
+		case "run":
+			_, err = c.Run(ctx, func(txn *assent.Txn) error { txn.Put(fields[1], nil); return nil })
 		case "runs":
 			good = fmt.Sprint(runs)
 		case "take":
-			b.Conn(fields[1])
+			_, err = b.Conn(fields[1])
 		case "bypass":
-			_, err = assentpgx.Tx(b, fields[1]).Conn().Exec(ctx, fields[2])
+			_, err = assentpgx.Tx(b, fields[1]).Conn().PgConn().Exec(ctx, fields[2]).ReadAll()
 		case "call":
 			err = a.call(ctx, b, fields[1], fields[2])
 		case "put":
@@ -196,6 +218,25 @@ func (a *app) follow(ctx context.Context, cancel func(), c *assent.Client, b *as
 			return errOwn
 		}
 	}
+}
+
+// contextFor returns a context that asks for independence if the step does, and otherwise knows of no block.
+func contextFor(ctx context.Context, step string) context.Context {
+	if strings.HasPrefix(step, "independent") {
+		return assent.Outside(ctx)
+	}
+	return context.Background()
+}
+
+// inner runs a block on other connections.
+func inner(ctx context.Context, c *assent.Client, name, statement string) error {
+	other := open("stdlib", name)
+	defer other.close()
+	return errorOf(c.Atomic(ctx, other.databases, other.executing(name, statement)))
+}
+
+func (a *app) executing(name, statement string) blockFunc {
+	return func(ctx context.Context, b *assent.Block) error { return a.exec(ctx, b, name, statement) }
 }
 
 func (a *app) call(ctx context.Context, b *assent.Block, name, method string) error {

@@ -119,31 +119,22 @@ func TestA_failed_prepare_rolls_back(t *testing.T) {
 	})
 }
 
-// afterPrepare is a database that takes part in no work and calls a function instead of preparing.
-type afterPrepare func() error
-
-func (f afterPrepare) Begin(context.Context, assent.Branch, sql.IsolationLevel) (assent.BranchConn, error) {
-	return f, nil
-}
-func (f afterPrepare) Prepare(context.Context) error  { return f() }
-func (f afterPrepare) Rollback(context.Context) error { return nil }
-func (f afterPrepare) Release()                       {}
-
 func TestCancellation_rolls_back_prepared_branches(t *testing.T) {
 	for _, driver := range drivers {
-		a := open(driver, "depot", "ledger")
+		a := open(driver)
 		defer a.close()
 		id := rand.Text()
 		ctx, cancel := context.WithCancel(ctx)
-		databases := assent.Databases{"shop": afterPrepare(func() error {
-			eventually(t, "the other branches are prepared", func() bool { return len(prepared()) == len(a.databases) })
-			cancel()
+		hook := func() error {
+			if len(prepared()) > 0 {
+				cancel()
+			}
 			return nil
-		})}
-		for name, database := range a.databases {
-			databases[name] = database
 		}
-		_, err := client.Atomic(ctx, databases, a.work(id, nil), patient)
+		a.hook.Store(&hook)
+		// With an id, the commit request waits for the prepares.
+		_, err := withDistance(false, func() {}).Atomic(ctx, a.databases, a.work(id, nil), patient, assent.WithID(id))
+		a.hook.Store(nil)
 		cancel()
 		fails(t, err, assent.ErrAborted, "CANCELLED")
 		equal(t, errors.Is(err, context.Canceled), true)
@@ -299,8 +290,12 @@ func TestRows_that_the_block_leaves_open_cause_no_hang_and_no_half(t *testing.T)
 					return result
 				})
 				closeRows()
-				equal(t, err == nil, false)
-				a.rolledBack(t, id)
+				// As at its own commit, database/sql closes the rows.
+				if equal(t, err == nil, result == nil && (name != "ledger" || a.native == nil)); err == nil {
+					equal(t, a.state(id), "all")
+				} else {
+					a.rolledBack(t, id)
+				}
 			}
 		}
 	})
@@ -359,7 +354,7 @@ func TestA_single_pgx_connection_works_unless_it_is_in_a_transaction(t *testing.
 	equal(t, has("ledger", id), true)
 }
 
-func TestMisuse_is_refused_before_the_block_runs(t *testing.T) {
+func TestMisuse_is_refused(t *testing.T) {
 	a := open("stdlib")
 	defer a.close()
 	ledger, shop := a.databases["ledger"], a.databases["shop"]
@@ -367,15 +362,16 @@ func TestMisuse_is_refused_before_the_block_runs(t *testing.T) {
 		_, err := client.Atomic(ctx, databases, func(context.Context, *assent.Block) error { return errOwn }, options...)
 		return err
 	}
-	for _, databases := range []assent.Databases{nil, {"ledger": assent.DB(nil)}, {"unknown": ledger},
+	for _, databases := range []assent.Databases{nil, {"ledger": assent.DB(nil)},
 		{"ledger": ledger, "shop": assent.DB(a.pools["ledger"])}} {
 		fails(t, try(ctx, databases), assent.ErrRefused, "INVALID")
 	}
-	for _, databases := range []assent.Databases{{"ledger": shop}, {"shop": ledger},
+	for _, databases := range []assent.Databases{{"unknown": ledger}, {"ledger": shop}, {"shop": ledger},
 		{"shop": assentpgx.Conn(connectPgx(t))}} {
-		fails(t, try(ctx, databases), assent.ErrRefused, "BEGIN_FAILED")
+		_, err := client.Atomic(ctx, databases, returning(nil), assent.WithID(rand.Text()))
+		fails(t, err, assent.ErrRefused, "INVALID")
 	}
-	for _, option := range []assent.AtomicOption{assent.WithID(""), assent.Within(0),
+	for _, option := range []assent.AtomicOption{assent.WithID(""), assent.WithID("a~attempt-2"), assent.Within(0),
 		assent.WithIsolation(sql.LevelLinearizable)} {
 		fails(t, try(ctx, a.databases, option), assent.ErrRefused, "INVALID")
 	}
@@ -404,7 +400,7 @@ func TestA_repeated_id_never_commits_new_work(t *testing.T) {
 		other := client.Txn()
 		other.ID = raced
 		other.Put("dc1/raced", nil)
-		_, err := other.Commit(ctx)
+		_, err := other.Commit(assent.Outside(ctx))
 		return err
 	}, assent.WithID(raced), assent.Within(time.Second))
 	fails(t, err, assent.ErrRefused, "ID_REUSED")

@@ -1,14 +1,12 @@
 package assenttest
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"database/sql"
 	"database/sql/driver"
 	"errors"
 	"fmt"
-	"log"
 	"net/http"
 	"os"
 	"strings"
@@ -137,52 +135,31 @@ func TestLibrary_a_database_that_the_block_has_not_named_is_refused(t *testing.T
 	}
 }
 
-// warnings runs a block on a new client, and returns its log.
-func warnings(t usage, databases assent.Databases, block blockFunc) (string, error) {
-	var logged bytes.Buffer
-	log.SetOutput(&logged)
-	defer log.SetOutput(os.Stderr)
-	fresh := must(assent.NewClient(gatewayURL, assent.Config{Timeout: deadline}))
-	defer fresh.Close()
-	_, err := fresh.Atomic(ctx, databases, block)
-	return logged.String(), err
+func TestLibrary_a_pool_that_assent_has_not_opened_is_refused(t *testing.T) {
+	withEachLibrary(t, func(t usage) {
+		plain := assent.Databases{t.name: assent.DB(observer.pools[t.name])}
+		t.refused(errorOf(client.Atomic(ctx, plain, returning(errOwn))), "assent.Open")
+		t.refused(client.Snapshot(ctx, plain, func(context.Context, *assent.Point) error { return errOwn }), "assent.Open")
+	})
 }
 
-func TestLibrary_a_pool_that_assent_has_not_opened_is_noticed(t *testing.T) {
-	for _, kind := range selectedLibraries() {
-		withLibrary(t, kind, func(t usage) {
-			db := sql.OpenDB(sourceOf(t.name))
-			defer db.Close()
-			own, plain := libraries[kind](db, dialectOf(t.name)), assent.Databases{t.name: assent.DB(db)}
-			read := func(ctx context.Context, _ *assent.Block) error { return errorOf(own.text(ctx, "SELECT 'a'")) }
-			_, err := warnings(t, plain, func(ctx context.Context, _ *assent.Block) error { return own.create(ctx, t.id+"a") })
-			fails(t.T, err, assent.ErrMixed, "SEPARATE_POOL")
-			t.refused(client.Snapshot(ctx, plain, func(ctx context.Context, _ *assent.Point) error { return read(ctx, nil) }), "not opened")
-
-			for i, each := range []struct {
-				databases assent.Databases
-				block     blockFunc
-				warning   string
-			}{
-				{plain, read, "ran outside the block"},
-				{t.app.databases, read, "ran outside the block"}, // This pool may be a replica's.
-				{plain, func(context.Context, *assent.Block) error { return nil }, "has not used"},
-				{plain, func(ctx context.Context, b *assent.Block) error {
-					return cmp.Or(own.create(ctx, t.id+"b"), plainLibrary(b.Tx(t.name)).create(ctx, t.id+"c"))
-				}, ""},
-				{t.app.databases, func(ctx context.Context, _ *assent.Block) error {
-					return cmp.Or(read(assent.Outside(ctx), nil), t.inner(ctx, "d", nil), errorOf(t.balance(ctx, "bob")))
-				}, ""},
-			} {
-				logged, err := warnings(t, each.databases, each.block)
-				if err != nil || !strings.Contains(logged, each.warning) || each.warning == "" && logged != "" {
-					t.Errorf("case %d: got %v and the log %q, want %q", i, err, logged, each.warning)
-				}
+func TestLibrary_the_rollback_of_a_transaction_undoes_its_operations(t *testing.T) {
+	withEachLibrary(t, func(t usage) {
+		must(client.Atomic(ctx, t.app.databases, func(ctx context.Context, b *assent.Block) error {
+			for letter, result := range map[string]error{"a": errOwn, "b": nil} {
+				t.is(t.transaction(ctx, func(tx library) error {
+					b.Put("dc1/"+t.id+letter, nil)
+					return cmp.Or(tx.create(ctx, t.id+letter), result)
+				}), result)
 			}
-			t.stored("abcd")
-		})
-	}
+			return errorOf(b.Get(ctx, "dc1/"+t.id+"a"))
+		}))
+		t.stored("b")
+		equal(t.T, []bool{hasKey(t.id + "a"), hasKey(t.id + "b")}, []bool{false, true})
+	})
 }
+
+func hasKey(name string) bool { return must(client.Get(ctx, "dc1/"+name, nil)).Found }
 
 func TestLibrary_the_victim_of_a_deadlock_gets_the_error_of_the_driver(t *testing.T) {
 	withEachLibrary(t, func(t usage) {

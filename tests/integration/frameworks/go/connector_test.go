@@ -86,6 +86,7 @@ func TestLibrary_a_statement_without_the_context_is_refused(t *testing.T) {
 		read := func() error { return errorOf(t.balance(ctx, "bob")) }
 		t.refused(t.block(func(context.Context) error { return read() }), "lacks")
 		t.app.limit(2)
+		t.refused(t.block(func(context.Context) error { return read() }), "lacks")
 		t.refused(t.block(func(inside context.Context) error {
 			t.refused(t.create(ctx, t.id+"a"), "lacks")
 			t.refused(t.inner(ctx, "b", nil), "lacks")
@@ -169,7 +170,6 @@ func TestConnector_refuses_what_a_savepoint_cannot_provide(t *testing.T) {
 		if t.name == "ledger" {
 			t.refused(t.block(func(ctx context.Context) error { return t.execInTransaction(ctx, "SET LOCAL a.b = 1") }), "local")
 			hasty := must(assent.NewClient(gatewayURL, assent.Config{Timeout: 100 * time.Millisecond}))
-			hasty.OnePhase = true
 			t.refused(errorOf(hasty.Atomic(ctx, t.app.databases, func(ctx context.Context, _ *assent.Block) error {
 				write := func() error { return t.create(ctx, t.id+"d") }
 				return t.transaction(ctx, func(library) error { return <-inGoroutine(write) })

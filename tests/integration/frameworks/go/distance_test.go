@@ -18,8 +18,8 @@ import (
 	"assent.example/assent/assentpgx"
 )
 
-// withOverlap returns a client whose gateway sends this member instead of overlap_ms.
-func withOverlap(member string, beforeCommit func()) *assent.Client {
+// withDistance returns a client whose gateway says that all databases are distant, or that none is.
+func withDistance(isDistant bool, beforeCommit func()) *assent.Client {
 	return intercepted(func(r *http.Request, next http.RoundTripper) (*http.Response, error) {
 		if r.Method == http.MethodPut {
 			beforeCommit()
@@ -28,14 +28,19 @@ func withOverlap(member string, beforeCommit func()) *assent.Client {
 		if err == nil {
 			body := string(must(io.ReadAll(response.Body)))
 			response.Body.Close()
-			body = regexp.MustCompile(`"overlap_ms": *\d+`).ReplaceAllString(body, member)
+			body = regexp.MustCompile(`"distant": *\w+`).ReplaceAllString(body, fmt.Sprint(`"distant":`, isDistant))
 			response.Body, response.ContentLength = io.NopCloser(strings.NewReader(body)), -1
 		}
 		return response, err
 	})
 }
 
-func distant() *assent.Client { return withOverlap(`"overlap_ms":0`, func() {}) }
+func distant() *assent.Client { return withDistance(true, func() {}) }
+
+func twoPhase(c *assent.Client) *assent.Client {
+	c.OnePhase = false
+	return c
+}
 
 // requests returns the fewest messages to the databases in several runs, so that pings and surveys do not count.
 func (a *app) requests(run func()) int {
@@ -51,12 +56,12 @@ func (a *app) requests(run func()) int {
 	return fewest
 }
 
-func TestA_failed_prepare_sends_no_request_with_a_chosen_id_or_a_gateway_of_0_4(t *testing.T) {
+func TestA_failed_prepare_sends_no_request_with_a_chosen_id_or_a_nearby_database(t *testing.T) {
 	withEachDriver(t, func(t *testing.T, a *app) {
-		sends := func(member string, options ...assent.AtomicOption) bool {
+		sends := func(isDistant bool, options ...assent.AtomicOption) bool {
 			var sent atomic.Bool
 			id := rand.Text()
-			_, err := withOverlap(member, func() { sent.Store(true) }).Atomic(ctx, a.databases,
+			_, err := withDistance(isDistant, func() { sent.Store(true) }).Atomic(ctx, a.databases,
 				a.work(id, func(ctx context.Context, b *assent.Block) error { return a.exec(ctx, b, "ledger", "NOTIFY x") }),
 				append(options, patient)...)
 			equal(t, fails(t, err, assent.ErrAborted, "PREPARE_FAILED").SQLState, "0A000")
@@ -64,7 +69,7 @@ func TestA_failed_prepare_sends_no_request_with_a_chosen_id_or_a_gateway_of_0_4(
 			a.rolledBack(t, id)
 			return sent.Load()
 		}
-		equal(t, []bool{sends(`"overlap_ms":0`), sends(`"overlap_ms":0`, assent.WithID(rand.Text())), sends(`"other":0`)},
+		equal(t, []bool{sends(true), sends(true, assent.WithID(rand.Text())), sends(false)},
 			[]bool{true, false, false})
 	})
 }
@@ -130,21 +135,23 @@ func (w beginCounter) BeginTx(ctx context.Context, options driver.TxOptions) (dr
 }
 
 func TestA_wrapper_of_a_driver_sees_the_begin_of_each_block(t *testing.T) {
-	for _, openDB := range []func(driver.Connector) *sql.DB{sql.OpenDB, assent.OpenDB} {
-		var begins atomic.Int32
-		a := &app{databases: assent.Databases{}}
-		for _, name := range names {
-			pool := openDB(struct{ driver.Connector }{beginCounter{Connector: sourceOf(name), begins: &begins}})
-			defer pool.Close()
-			a.databases[name] = assent.DB(pool)
+	var begins atomic.Int32
+	a := &app{databases: assent.Databases{}}
+	for _, name := range names {
+		pool := assent.OpenDB(struct{ driver.Connector }{beginCounter{Connector: sourceOf(name), begins: &begins}})
+		defer pool.Close()
+		a.databases[name] = assent.DB(pool)
+	}
+	for _, c := range []*assent.Client{client, distant()} {
+		for result, state := range map[error]string{nil: "all", errOwn: "none"} {
+			id := rand.Text()
+			_, err := c.Atomic(ctx, a.databases, a.work(id, returning(result)), patient)
+			equal(t, []any{err, a.state(id), int(begins.Swap(0))}, []any{result, state, len(names)})
 		}
-		for _, c := range []*assent.Client{client, onePhase(nil), distant()} {
-			for result, state := range map[error]string{nil: "all", errOwn: "none"} {
-				id := rand.Text()
-				_, err := c.Atomic(ctx, a.databases, a.work(id, func(context.Context, *assent.Block) error { return result }), patient)
-				equal(t, []any{err, a.state(id), int(begins.Swap(0))}, []any{result, state, len(names)})
-			}
-		}
+	}
+	for _, name := range names {
+		id := rand.Text()
+		equal(t, []any{must(a.alone(client, name, insert(id))).TxID, has(name, id), int(begins.Swap(0))}, []any{"", true, 1})
 	}
 }
 
@@ -177,7 +184,7 @@ func TestThe_server_is_not_asked_about_a_write_that_returns_rows(t *testing.T) {
 		insertion = "INSERT INTO item VALUES (gen_random_uuid()) RETURNING 1"
 		update    = "UPDATE account SET balance = balance WHERE name = 'alice' RETURNING 1"
 	)
-	for kind, want := range map[string]int{"stdlib": 3, "pq": 3, "connector": 3, "pgxpool": 4} {
+	for kind, want := range map[string]int{"stdlib": 3, "pq": 3, "connector": 3, "pgxpool": 3} {
 		a, c, one := open(kind, "ledger"), onePhase(nil), 0
 		defer a.close()
 		got := a.requests(func() {
@@ -210,7 +217,7 @@ func TestA_reader_in_MariaDB_takes_four_requests(t *testing.T) {
 }
 
 func TestAn_XA_branch_leaves_no_state_to_the_next_transaction(t *testing.T) {
-	for _, c := range []*assent.Client{client, onePhase(nil), distant()} {
+	for _, c := range []*assent.Client{client, twoPhase(onePhase(nil)), twoPhase(distant())} {
 		for _, name := range names[1:] {
 			a := open("pq", name)
 			defer a.close()

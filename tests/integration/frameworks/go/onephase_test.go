@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"database/sql"
 	"errors"
-	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -14,16 +13,14 @@ import (
 	"assent.example/assent/assentpgx"
 )
 
-// onePhase returns a client with the setting, which reaches no gateway while *down is true.
+// onePhase returns a client that reaches no gateway while *down is true.
 func onePhase(down *bool) *assent.Client {
-	c := intercepted(func(r *http.Request, next http.RoundTripper) (*http.Response, error) {
+	return intercepted(func(r *http.Request, next http.RoundTripper) (*http.Response, error) {
 		if down != nil && *down {
 			return nil, errOwn
 		}
 		return next.RoundTrip(r)
 	})
-	c.OnePhase = true
-	return c
 }
 
 // alone runs statements in a block that has one database, and swallows their errors.
@@ -66,7 +63,7 @@ func TestA_single_database_never_reports_a_false_commit(t *testing.T) {
 	})
 }
 
-func TestOne_phase_adds_only_the_round_trips_that_the_guide_states(t *testing.T) {
+func TestA_direct_commit_adds_no_request(t *testing.T) {
 	a, b, c, steps := open("pgxpool"), open("pq"), onePhase(nil), 0
 	defer a.close()
 	defer b.close()
@@ -82,7 +79,7 @@ func TestOne_phase_adds_only_the_round_trips_that_the_guide_states(t *testing.T)
 		}
 		return steps/2 - 3
 	}
-	equal(t, []int{added(a, "ledger"), added(b, "ledger"), added(b, "shop")}, []int{0, 1, 1})
+	equal(t, []int{added(a, "ledger"), added(b, "ledger"), added(b, "shop")}, []int{0, 0, 0})
 }
 
 func TestThe_journal_in_another_default_schema_is_not_used(t *testing.T) {
@@ -135,17 +132,6 @@ func TestA_reader_commits_after_the_keys_and_a_late_operation_panics(t *testing.
 	kept.Put("dc1/late", nil)
 }
 
-func TestA_late_operation_also_panics_without_OnePhase(t *testing.T) {
-	var kept *assent.Block
-	must(client.Atomic(ctx, assent.Databases{"ledger": assentpgx.Conn(connectPgx(t))},
-		func(_ context.Context, b *assent.Block) error {
-			kept = b
-			return nil
-		}))
-	defer func() { equal(t, strings.Contains(fmt.Sprint(recover()), "the block has ended"), true) }()
-	kept.Put("dc1/late", nil)
-}
-
 func TestA_read_only_block_cannot_write_and_prepares_nothing(t *testing.T) {
 	withEachDriver(t, func(t *testing.T, a *app) {
 		for _, level := range []sql.IsolationLevel{sql.LevelDefault, sql.LevelSerializable} {
@@ -172,13 +158,4 @@ func TestThe_options_of_a_one_phase_block_end_with_it(t *testing.T) {
 		_, err := pool.Exec(insert(rand.Text()))
 		equal(t, err, nil)
 	}
-}
-
-func TestAn_adapter_of_the_application_keeps_two_phases(t *testing.T) {
-	a, id := open("stdlib", "ledger"), rand.Text()
-	defer a.close()
-	a.databases["ledger"] = struct{ assent.Database }{a.databases["ledger"]}
-	equal(t, must(a.alone(onePhase(nil), "ledger", insert(id))).TxID != "", true)
-	_, err := a.run(nil, assent.ReadOnly())
-	fails(t, err, assent.ErrRefused, "INVALID")
 }

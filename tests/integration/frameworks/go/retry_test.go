@@ -43,7 +43,7 @@ func changing(ctx context.Context, b *assent.Block) error {
 	key, txn := "dc1/"+rand.Text(), client.Txn()
 	must(b.Get(ctx, key))
 	txn.Put(key, nil)
-	return errorOf(txn.Commit(ctx))
+	return errorOf(txn.Commit(assent.Outside(ctx)))
 }
 
 func TestRetry_repeats_conflicts_and_lost_connections(t *testing.T) {

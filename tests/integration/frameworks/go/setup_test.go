@@ -36,7 +36,7 @@ var (
 	names      = strings.Fields(os.Getenv("DATABASES"))
 	drivers    = []string{"stdlib", "pq", "pgxpool"} // for PostgreSQL
 	client     = must(assent.NewClient(gatewayURL, assent.Config{Timeout: deadline}))
-	observer   = open("stdlib")
+	observer   = openPlain()
 	// With this option, a branch that the library leaves prepared outlasts the test.
 	patient = assent.Within(10 * time.Minute)
 )
@@ -54,6 +54,7 @@ type app struct {
 	native    *pgxpool.Pool
 	databases assent.Databases
 	libraries map[string]library
+	isPlain   bool // MariaDB and MySQL take one statement at a time.
 	// hook is called before and after each message to a database or the gateway. Its error fails the message.
 	hook atomic.Pointer[func() error]
 }
@@ -99,7 +100,7 @@ func (a *app) DialTimeout(network, address string, _ time.Duration) (net.Conn, e
 }
 
 func (a *app) openMySQL(name, parameters string) *sql.DB {
-	return sql.OpenDB(a.mysqlConnector(name, parameters))
+	return assent.OpenDB(a.mysqlConnector(name, parameters))
 }
 
 func (a *app) mysqlConnector(name, parameters string) driver.Connector {
@@ -108,7 +109,24 @@ func (a *app) mysqlConnector(name, parameters string) driver.Connector {
 	}
 	config := must(mysql.ParseDSN(fmt.Sprintf("app:sesame@unix(%s/%s/socket)/bank?%s", os.Getenv("WORK"), name, parameters)))
 	config.DialFunc, config.Logger = a.dial, &mysql.NopLogger{}
-	return must(mysql.NewConnector(config))
+	if a.isPlain {
+		return must(mysql.NewConnector(config))
+	}
+	config.MultiStatements = true
+	return assent.SingleStatements(must(mysql.NewConnector(config)))
+}
+
+// openPlain returns pools that no block sees.
+func openPlain() *app {
+	a := &app{pools: map[string]*sql.DB{}, isPlain: true}
+	for _, name := range names {
+		if name == "ledger" {
+			a.pools[name] = must(sql.Open("pgx", os.Getenv("LEDGER")))
+		} else {
+			a.pools[name] = sql.OpenDB(a.mysqlConnector(name, ""))
+		}
+	}
+	return a
 }
 
 func open(driver string, only ...string) *app { return openIn("bank", driver, only...) }
@@ -137,12 +155,13 @@ func openAs(password, database, driver string, only ...string) *app {
 		case name != "ledger":
 			a.pools[name] = a.openMySQL(name, "")
 		case driver == "stdlib":
-			a.pools[name] = stdlib.OpenDB(*config.ConnConfig)
+			a.pools[name] = assent.OpenDB(stdlib.GetConnector(*config.ConnConfig))
 		case driver == "pq":
 			connector := must(pq.NewConnector("user=app password=" + password + " dbname=" + database + " " + address))
 			connector.Dialer(a)
-			a.pools[name] = sql.OpenDB(connector)
+			a.pools[name] = assent.OpenDB(connector)
 		default:
+			assentpgx.Guard(config.ConnConfig)
 			a.native = must(pgxpool.NewWithConfig(ctx, config))
 			a.databases[name] = assentpgx.Pool(a.native)
 			continue
@@ -311,7 +330,7 @@ func withEachDriver(t *testing.T, test func(*testing.T, *app)) {
 }
 
 func connectPgx(t *testing.T) *pgx.Conn {
-	conn := must(pgx.Connect(ctx, os.Getenv("LEDGER")))
+	conn := must(pgx.ConnectConfig(ctx, assentpgx.Guard(must(pgx.ParseConfig(os.Getenv("LEDGER"))))))
 	t.Cleanup(func() { conn.Close(ctx) })
 	return conn
 }

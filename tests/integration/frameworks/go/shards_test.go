@@ -3,7 +3,6 @@ package assenttest
 import (
 	"context"
 	"crypto/rand"
-	"database/sql"
 	"database/sql/driver"
 	"fmt"
 	"maps"
@@ -11,7 +10,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"assent.example/assent"
 )
@@ -54,7 +52,7 @@ func TestA_block_does_not_connect_to_the_37_shards_that_it_leaves_unused(t *test
 	defer a.close()
 	all := maps.Clone(a.databases)
 	for n := range 37 {
-		pool := []func(driver.Connector) *sql.DB{sql.OpenDB, assent.OpenDB}[n%2](untouched{t: t})
+		pool := assent.OpenDB(untouched{t: t})
 		defer pool.Close()
 		all[fmt.Sprint("unused", n)] = assent.DB(pool)
 	}
@@ -168,29 +166,6 @@ func TestA_block_with_two_pools_does_not_wait_for_the_one_that_it_leaves_unused(
 	}
 }
 
-func TestA_distant_branch_begins_ahead_only_until_a_block_leaves_it_unused(t *testing.T) {
-	a, other, c := open("pq", "shop"), open("pq", "ledger"), distant()
-	defer a.close()
-	defer other.close()
-	a.databases["ledger"] = other.databases["ledger"]
-	must(c.Atomic(ctx, a.databases, a.insertInto(rand.Text(), "ledger", "shop")))
-	var steps atomic.Int32
-	count := func() error { steps.Add(1); return nil }
-	a.hook.Store(&count)
-	must(c.Atomic(ctx, a.databases, func(_ context.Context, b *assent.Block) error {
-		b.Tx("ledger")
-		eventually(t, "the branch in shop begins", func() bool { return steps.Load() > 0 })
-		return nil
-	}, patient))
-	must(a.pools["shop"].Exec("SELECT 1")) // It needs the only connection.
-	steps.Store(0)
-	must(c.Atomic(ctx, a.databases, a.insertInto(rand.Text(), "ledger")))
-	equal(t, steps.Load(), int32(0))
-	id := rand.Text()
-	must(c.Atomic(ctx, a.databases, a.insertInto(id, "ledger", "shop")))
-	equal(t, observer.countTrial(id), 2)
-}
-
 func TestA_cycle_through_pools_ends_at_the_timeout_and_Retry_repeats_its_block(t *testing.T) {
 	a, both := open("stdlib"), make(chan struct{})
 	defer a.close()
@@ -210,9 +185,8 @@ func TestA_cycle_through_pools_ends_at_the_timeout_and_Retry_repeats_its_block(t
 			t.Error("the block has not committed:", err)
 		}
 	}
-	hasty := must(assent.NewClient(gatewayURL, assent.Config{Timeout: 3 * time.Second}))
-	blocks.Go(func() { cross(hasty, "ledger", "shop") })
+	blocks.Go(func() { cross(client, "ledger", "shop") })
 	blocks.Go(func() { cross(client, "shop", "ledger") })
 	blocks.Wait()
-	equal(t, runs.Load() > 2, true)
+	equal(t, runs.Load() == 3 || runs.Load() == 4, true) // A repetition takes both pools at its begin.
 }

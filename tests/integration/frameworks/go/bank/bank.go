@@ -3,7 +3,6 @@ package bank
 
 import (
 	"context"
-	"database/sql"
 	"errors"
 	"os"
 	"time"
@@ -16,8 +15,8 @@ import (
 
 var (
 	client    = must(assent.NewClient(os.Getenv("ASSENT_URL"), assent.Config{Timeout: 90 * time.Second}))
-	ledger    = must(sql.Open("pgx", os.Getenv("LEDGER_URL")))
-	shop      = must(sql.Open("mysql", "app:sesame@unix("+os.Getenv("WORK")+"/shop/socket)/scratch"))
+	ledger    = must(assent.Open("pgx", os.Getenv("LEDGER_URL")))
+	shop      = must(assent.Open("mysql", "app:sesame@unix("+os.Getenv("WORK")+"/shop/socket)/scratch"))
 	databases = assent.Databases{"ledger": assent.DB(ledger), "shop": assent.DB(shop)}
 )
 
