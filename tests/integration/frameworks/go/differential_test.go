@@ -10,8 +10,6 @@ import (
 	"database/sql/driver"
 	"errors"
 	"fmt"
-	"io"
-	"log"
 	"maps"
 	"math/rand/v2"
 	"os"
@@ -340,11 +338,8 @@ func compare(seed uint64, plain, opened, others pools) (answer string, _ error) 
 		}))
 	})
 	switch {
-	case seed%16 == 1:
-		if errors.Is(err, assent.ErrMixed) {
-			return "mixed", nil
-		}
-		want = outcome{Error: "a mixed outcome"}
+	case seed%16 == 1 && !errors.Is(err, assent.ErrRefused):
+		want = outcome{Error: "a refusal"}
 	case g.strays && errors.Is(err, assent.ErrRefused):
 		answer, want = "refused", outcome{got.Error, before, got.Traces, nil}
 	default:
@@ -364,8 +359,6 @@ func TestLibrary_generated_programs_do_in_a_block_what_they_do_in_its_own_transa
 	if os.Getenv("SEED") != "" {
 		first, count = number("SEED", ""), 1
 	}
-	log.SetOutput(io.Discard)
-	defer log.SetOutput(os.Stderr)
 	for _, kind := range selectedLibraries() {
 		t.Run(kind, func(t *testing.T) {
 			plain, opened, others := openPools(t, kind, sql.OpenDB), openPools(t, kind, assent.OpenDB), openPools(t, kind, assent.OpenDB)

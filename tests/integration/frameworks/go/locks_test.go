@@ -53,7 +53,7 @@ func credit(account string, amount int) string {
 // lockedBalances waits for the locks on the account.
 func lockedBalances(other, account string) (balances [2]int) {
 	for i, name := range []string{"ledger", other} {
-		a := open("stdlib", name)
+		a := openPlain()
 		must(0, a.pools[name].QueryRow("SELECT balance FROM account WHERE name = '"+account+"' FOR UPDATE").Scan(&balances[i]))
 		a.close()
 	}
