@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"database/sql"
 	"errors"
 	"io"
 	"log"
@@ -78,7 +77,7 @@ func (a application) statements(more func(*assent.Ops), all ...statement) func()
 func (a application) block(connections int, more func(*assent.Ops), all ...statement) func() error {
 	databases, busy := assent.Databases{}, make(chan struct{}, connections)
 	for _, s := range all {
-		pool := must(sql.Open("pgx", os.Getenv(strings.ToUpper(s.database))))
+		pool := must(assent.Open("pgx", os.Getenv(strings.ToUpper(s.database))))
 		pool.SetMaxIdleConns(connections)
 		pool.SetConnMaxIdleTime(2 * calm)
 		databases[s.database] = assent.DB(pool)

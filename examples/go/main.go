@@ -53,12 +53,12 @@ func main() {
 }
 
 func transfer(ctx context.Context, id, from, to string, amount int) error {
-	ledger, err := sql.Open("pgx", os.Getenv("LEDGER"))
+	ledger, err := assent.Open("pgx", os.Getenv("LEDGER"))
 	if err != nil {
 		return err
 	}
 	defer ledger.Close()
-	shop, err := sql.Open("mysql", os.Getenv("SHOP"))
+	shop, err := assent.Open("mysql", os.Getenv("SHOP"))
 	if err != nil {
 		return err
 	}

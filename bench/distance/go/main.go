@@ -47,7 +47,7 @@ func must[T any](value T, err error) T {
 func errorOf(_ any, err error) error { return err }
 
 func plain(name string, source driver.Connector) side {
-	return side{assent.DB(sql.OpenDB(source)), func(ctx context.Context, b *assent.Block, statement string) error {
+	return side{assent.DB(assent.OpenDB(source)), func(ctx context.Context, b *assent.Block, statement string) error {
 		return errorOf(b.Tx(name).ExecContext(ctx, statement))
 	}}
 }
@@ -106,10 +106,12 @@ func main() {
 	login := mysql.NewConfig()
 	login.Addr = net.JoinHostPort(os.Getenv("SHOP_HOST"), os.Getenv("SHOP_PORT"))
 	login.User, login.Passwd, login.DBName = os.Getenv("SHOP_USER"), os.Getenv("SHOP_PASSWORD"), os.Getenv("SHOP_DATABASE")
-	shop := must(mysql.NewConnector(login))
+	login.MultiStatements = true
+	shop := assent.SingleStatements(must(mysql.NewConnector(login)))
 
 	measure("database/sql with pgx", plain("ledger", ledger), plain("shop", shop))
 	measure("database/sql with lib/pq", plain("ledger", must(pq.NewConnector(os.Getenv("LEDGER_URL")))), plain("shop", shop))
+	assentpgx.Guard(config.ConnConfig)
 	measure("pgx", native(must(pgxpool.NewWithConfig(context.Background(), config))), plain("shop", shop))
 	for _, way := range []string{"GORM", "sqlx", "ent"} {
 		measure(way, library(way, "postgres", ledger), library(way, "mysql", shop))

@@ -45,11 +45,10 @@ func bare(ctx context.Context, ledger, shop session, account int) {
 func main() {
 	ctx := context.Background()
 	client := must(assent.NewClient(os.Getenv("GATEWAY"), assent.Config{}))
-	client.OnePhase = true
-	ledger := must(sql.Open("pgx", os.Getenv("LEDGER_URL")))
-	shop := must(sql.Open("mysql", "root@tcp(127.0.0.1:"+os.Getenv("SHOP_PORT")+")/bench"))
+	ledgerURL, shopDSN := os.Getenv("LEDGER_URL"), "root@tcp(127.0.0.1:"+os.Getenv("SHOP_PORT")+")/bench"
+	ledger, shop := must(assent.Open("pgx", ledgerURL)), must(assent.Open("mysql", shopDSN))
 	databases := assent.Databases{"ledger": assent.DB(ledger), "shop": assent.DB(shop)}
-	bareLedger, bareShop := must(ledger.Conn(ctx)), must(shop.Conn(ctx))
+	bareLedger, bareShop := must(must(sql.Open("pgx", ledgerURL)).Conn(ctx)), must(must(sql.Open("mysql", shopDSN)).Conn(ctx))
 	ways := map[string]func(account int){
 		"bare": func(account int) { bare(ctx, bareLedger, bareShop, account) },
 		"Assent": func(account int) {

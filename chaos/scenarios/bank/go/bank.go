@@ -47,15 +47,13 @@ func must[T any](value T, err error) T {
 
 func newClient() *assent.Client {
 	urls := strings.Split(os.Getenv("ASSENT_URLS"), ",")
-	client := must(assent.NewClient(urls[0], assent.Config{Fallbacks: urls[1:]}))
-	client.OnePhase = true
-	return client
+	return must(assent.NewClient(urls[0], assent.Config{Fallbacks: urls[1:]}))
 }
 
 func openLedger() *sql.DB {
 	// A ping before the reuse of a connection would cost a round trip.
 	never := func(context.Context, stdlib.ShouldPingParams) bool { return false }
-	return stdlib.OpenDB(*must(pgx.ParseConfig(os.Getenv("LEDGER_URL"))), stdlib.OptionShouldPing(never))
+	return assent.OpenDB(stdlib.GetConnector(*must(pgx.ParseConfig(os.Getenv("LEDGER_URL"))), stdlib.OptionShouldPing(never)))
 }
 
 func openShop() *sql.DB {
@@ -64,7 +62,8 @@ func openShop() *sql.DB {
 	config.User, config.Passwd = os.Getenv("SHOP_USER"), os.Getenv("SHOP_PASSWORD")
 	config.DBName = os.Getenv("SHOP_DATABASE")
 	config.InterpolateParams = true // Preparing each statement would cost a round trip.
-	return sql.OpenDB(must(mysql.NewConnector(config)))
+	config.MultiStatements = true
+	return assent.OpenDB(assent.SingleStatements(must(mysql.NewConnector(config))))
 }
 
 func book(ctx context.Context, tx *sql.Tx, statement, id string) error {

@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"assent.example/assent"
 	"assent.example/assent/service"
 	_ "github.com/go-sql-driver/mysql"
 	_ "github.com/jackc/pgx/v5/stdlib"
@@ -31,10 +32,10 @@ func must[T any](value T, err error) T {
 
 func open(name string) (*sql.DB, service.Dialect) {
 	if name == "ledger" {
-		return must(sql.Open("pgx", os.Getenv("LEDGER"))), service.PostgreSQL
+		return must(assent.Open("pgx", os.Getenv("LEDGER"))), service.PostgreSQL
 	}
 	source := fmt.Sprintf("app:sesame@unix(%s/%s/socket)/bank", os.Getenv("WORK"), name)
-	return must(sql.Open("mysql", source)), service.MySQL
+	return must(assent.Open("mysql", source)), service.MySQL
 }
 
 func perform(ctx context.Context, tx *sql.Tx, call service.Call, change string) (any, error) {
