@@ -56,7 +56,7 @@ def excess_trips(relay, new_trial, modes, servers):
         relay.travel, relay.step = before
         joins, parses = ("ledger" in servers and each in trial.traits for each in ("joined-begin", "parsing"))
         budget = 2 + 2 * len(servers) - joins + parses
-        budget -= "pair" in modes  # The two begins take only one round trip together.
+        budget -= "pair" in modes and "late-begins" not in trial.traits  # The two begins share a round trip.
         switch = "depot" in servers and "switching" in trial.traits
         budget += switch + ("depot" in servers and "asks-read-only" in trial.traits)
         locked = rounds.since(trial.id) - (parses and "shop" not in servers) - switch

@@ -12,6 +12,7 @@ names its prepared statements, which PgBouncer 1.18 cannot pool. One with framew
 
 These traits change the round trips to a distant database:
   joined-begin    The begin travels with the first statement in PostgreSQL.
+  late-begins     Each of two databases begins at its first use, in a round trip of its own.
   parsing         A new statement needs a request of its own in PostgreSQL, with or without Assent.
   asks-read-only  MySQL's driver asks whether the session is read-only before a write, with or without Assent.
   switching       Without its option, the driver needs a request to allow several statements in MySQL.
