@@ -19,6 +19,8 @@ func (b *Block) commit(ctx, patient context.Context) (commit *Commit, err error)
 	chosen, isDirect, err := b.choose(ctx, patient)
 	if err != nil {
 		return nil, err
+	} else if isDirect {
+		b.id = "" // Assent would report that this id has not committed.
 	}
 	for _, m := range b.members {
 		// A prepare makes this check by itself, and so does a commit, but its error may leave the outcome unknown.
@@ -122,7 +124,6 @@ func (m *member) verify(ctx context.Context) (err error) {
 }
 
 func (b *Block) commitDirectly(ctx, patient context.Context, m *member) (*Commit, error) {
-	b.id = "" // Assent would report that this id has not committed.
 	if ctx.Err() != nil || !b.watchdog.seal() {
 		return nil, b.cancelled(ctx)
 	}

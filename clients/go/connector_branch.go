@@ -40,6 +40,14 @@ func (c *sqlConn) admit(ctx context.Context, query string) error {
 	return nil
 }
 
+// expose precedes statements that the block cannot see, and which may therefore write or commit.
+func (c *sqlConn) expose(ctx context.Context) error {
+	if err := cmp.Or(c.member.Before(""), c.admit(ctx, "")); err != nil || c.postgresql == nil {
+		return err
+	}
+	return c.postgresql.ForbidCommit(ctx)
+}
+
 // onBranch sends a statement of the application in the block's transaction. Every such statement passes through it.
 func onBranch[T any](ctx context.Context, c *sqlConn, query string, args []driver.NamedValue,
 	work func(context.Context, []driver.NamedValue) (T, error)) (result T, err error) {

@@ -24,7 +24,10 @@ func (c *routedConn) PrepareContext(ctx context.Context, query string) (_ driver
 	if c.session != nil {
 		err = c.session.prepare(ctx, s)
 	} else if c.branch != nil {
-		if err = c.branch.admit(ctx, query); err == nil {
+		if isCopy(query) { // lib/pq already sends it now.
+			err = c.branch.member.Before(query)
+		}
+		if err = cmp.Or(err, c.branch.admit(ctx, query)); err == nil {
 			_, err = s.onServer(ctx)
 		}
 	} else if pool.resume(&c.lease) || pool.blocks.Load() == 0 && !pool.isFull() {

@@ -1,7 +1,6 @@
 package assent
 
 import (
-	"cmp"
 	"context"
 	"database/sql"
 	"database/sql/driver"
@@ -150,12 +149,13 @@ func (s *session) endCopy() error {
 
 // unwrap returns the block's connection, or nil.
 func (s *session) unwrap() driver.Conn {
-	if s.run(context.Background(), "", func() error {
-		if c := s.route.branch; c != nil { // The block does not see what follows, so it assumes a write.
-			return c.locked(c.life, func(ctx context.Context) error { return cmp.Or(c.member.Before(""), c.admit(ctx, "")) })
+	expose := func() error {
+		if c := s.route.branch; c != nil {
+			return c.locked(c.life, c.expose)
 		}
 		return nil
-	}) != nil {
+	}
+	if s.run(context.Background(), "", expose) != nil {
 		return nil
 	}
 	return s.route.server().Unwrap()

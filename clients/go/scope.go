@@ -56,14 +56,16 @@ func enclosingScope(ctx context.Context) *scope {
 	s := scopeOf(ctx)
 	if s != nil && s.isOutside {
 		return nil
-	} else if s != nil && (s.is(stateOpen) || s.block != nil && s.is(stateEnding, statePreparing, stateRequested)) {
+	} else if s != nil && s.block != nil && s.is(stateOpen, stateEnding, statePreparing, stateRequested) {
 		return s
 	} else if occupants.Load() == 0 { // Identifying the goroutine takes microseconds.
 		return nil
+	} else if found, ok := goroutineScopes.Load(goroutineID()); ok {
+		return found.(*scope)
+	} else if s.isRunning() {
+		return s
 	}
-	found, _ := goroutineScopes.Load(goroutineID())
-	s, _ = found.(*scope)
-	return s
+	return nil
 }
 
 // occupy lets the scope refuse the separate work of the calling goroutine, until the result is called.

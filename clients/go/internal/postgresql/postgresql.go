@@ -47,6 +47,7 @@ type Branch struct {
 
 	outer        driver.Tx
 	hasSavepoint bool
+	cursors      int    // the number of calls of ForbidCommit
 	wasEnded     bool   // The block was found to have ended the transaction.
 	prepared     string // the name, after the prepare
 }
@@ -85,8 +86,18 @@ func (b *Branch) Begin(ctx context.Context) (err error) {
 	return err
 }
 
+// ForbidCommit makes a COMMIT fail. Each call declares a cursor, because a rollback to a savepoint may have closed one.
+func (b *Branch) ForbidCommit(ctx context.Context) error {
+	b.cursors++
+	_, err := b.Exec(ctx, strings.Replace(rules.ForbidCommit, "assent_block", fmt.Sprint("assent_block_", b.cursors), 1))
+	return err
+}
+
 // check sends the statements, which run only if the block's transaction is intact.
 func (b *Branch) check(ctx context.Context, statements string) (int64, error) {
+	if b.cursors > 0 {
+		statements, b.cursors = "CLOSE ALL; "+statements, 0
+	}
 	if b.hasSavepoint {
 		statements = "RELEASE " + savepoint + "; " + statements
 	}

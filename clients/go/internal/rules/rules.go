@@ -48,6 +48,10 @@ var ConflictNumbers = []int{1020, 1205, 1213, 1613, 1614, 3572}
 // MariaDB or MySQL is shutting down, or has ended the connection.
 var LossNumbers = []int{1053, 1927, 4031}
 
+// COMMIT evaluates a cursor WITH HOLD, and therefore fails. The declaration takes the snapshot.
+const ForbidCommit = "DECLARE assent_block CURSOR WITH HOLD FOR SELECT pg_catalog.current_setting('COMMIT is not allowed " +
+	"inside an atomic block')"
+
 // It returns a row if the process id that a connection has announced is the server's, and not a pooler's.
 const IsOwnProcess = "SELECT 1 WHERE pg_catalog.pg_backend_pid() = %s"
 

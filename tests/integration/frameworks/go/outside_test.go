@@ -3,6 +3,8 @@ package assenttest
 import (
 	"cmp"
 	"context"
+	"database/sql"
+	"database/sql/driver"
 	"errors"
 	"fmt"
 	"os"
@@ -12,6 +14,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/jackc/pgx/v5/stdlib"
 
 	"assent.example/assent"
 	"assent.example/assent/assentpgx"
@@ -97,6 +100,20 @@ func TestA_statement_that_was_prepared_on_the_pool_cannot_commit_early(t *testin
 	commit := must(a.pools["ledger"].Prepare("COMMIT"))
 	id, err := a.run(func(_ context.Context, b *assent.Block) error { return errorOf(b.Tx("ledger").Stmt(commit).Exec()) })
 	fails(t, err, assent.ErrAborted, "PREPARE_FAILED")
+	a.rolledBack(t, id)
+}
+
+func TestThe_connection_of_the_driver_cannot_commit_early(t *testing.T) {
+	a, id := openFor(t, "stdlib", "ledger"), newID()
+	_, err := client.Atomic(ctx, a.databases, func(ctx context.Context, _ *assent.Block) error {
+		return reserve(ctx, a.pools["ledger"], func(conn *sql.Conn) error {
+			return conn.Raw(func(raw any) error {
+				own := raw.(interface{ Unwrap() driver.Conn }).Unwrap().(*stdlib.Conn).Conn()
+				return pgx.BeginFunc(ctx, own, func(tx pgx.Tx) error { return errorOf(tx.Exec(ctx, insert(id))) })
+			})
+		})
+	})
+	fails(t, err, assent.ErrMixed, "TRANSACTION_ENDED")
 	a.rolledBack(t, id)
 }
 

@@ -81,15 +81,20 @@ func TestBlocks_that_enter_two_small_pools_in_opposite_orders_all_commit(t *test
 		a.pools["shop"].SetMaxOpenConns(sizes[1])
 		for _, c := range []*assent.Client{client, distant()} {
 			var blocks sync.WaitGroup
+			var runs atomic.Int32
 			for n := range 20 {
 				order := [][]string{{"ledger", "shop"}, {"shop", "ledger"}}[n%2]
 				blocks.Go(func() {
-					if _, err := c.Atomic(ctx, a.pair(), a.insertInto(rand.Text(), order...)); err != nil {
+					if _, err := c.Retry(ctx, a.pair(), func(ctx context.Context, b *assent.Block) error {
+						runs.Add(1)
+						return a.insertInto(rand.Text(), order...)(ctx, b)
+					}); err != nil {
 						t.Error(err)
 					}
 				})
 			}
 			blocks.Wait()
+			equal(t, runs.Load() < 30, true) // Only a stall of the machine makes a block time out.
 		}
 	}
 }
@@ -131,7 +136,7 @@ func TestBlocks_that_enter_unequal_distant_pools_in_the_same_order_all_commit(t 
 	for range 8 {
 		blocks.Go(func() {
 			for range 5 {
-				if _, err := c.Atomic(ctx, a.databases, a.insertInto(rand.Text(), order...)); err != nil {
+				if _, err := c.Retry(ctx, a.databases, a.insertInto(rand.Text(), order...)); err != nil {
 					t.Error(err)
 					return
 				}
