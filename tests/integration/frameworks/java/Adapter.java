@@ -1,11 +1,12 @@
 import assent.client.AssentClient;
+import assent.client.Operations;
 import assent.client.Snapshot;
 import assent.jta.AssentTransactionManager;
 import jakarta.transaction.HeuristicMixedException;
 import jakarta.transaction.Synchronization;
 import jakarta.transaction.SystemException;
+import jakarta.transaction.Transaction;
 import java.io.PrintStream;
-import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -15,8 +16,8 @@ import java.util.List;
 import java.util.Scanner;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
-import org.postgresql.PGConnection;
 import org.postgresql.ds.PGSimpleDataSource;
+import org.postgresql.jdbc.PgConnection;
 
 /** The adapter for the conformance suite. ../conformance/README.md describes the protocol. */
 public record Adapter(boolean isAfter) implements Synchronization {
@@ -29,6 +30,7 @@ public record Adapter(boolean isAfter) implements Synchronization {
     private static int innerRuns;
     private static Bank bank;
     private static BooleanSupplier confirmation;
+    private static Operations operations;
     /** This is null until the driver "spring" is opened, which is the last one. */
     private static SpringAdapter spring;
 
@@ -40,7 +42,7 @@ public record Adapter(boolean isAfter) implements Synchronization {
             switch (fields[0]) {
                 case "begin" -> HEARD.clear();
                 case "open" -> open(fields[1], fields[2]);
-                case "one-phase" -> bank.manager.setOnePhase(true);
+                case "two-phase" -> bank.manager.setOnePhase(false);
                 case "gateways" -> bank = new Bank(
                         AssentClient.builder(Arrays.copyOfRange(fields, 2, fields.length)).timeout(Bank.PATIENT).build(),
                         Duration.ofMillis(Long.parseLong(fields[1])));
@@ -63,6 +65,7 @@ public record Adapter(boolean isAfter) implements Synchronization {
                 case "begin" -> spring == null ? transaction() : spring.transaction();
                 case "snapshot" -> spring == null ? snapshot() : spring.snapshot();
                 case "retry" -> Retried.run(fields);
+                case "late" -> answerOf(() -> operations.put(fields[1], ""));
                 case "heard" -> HEARD.isEmpty() ? "nothing" : String.join("+", HEARD);
                 default -> "ok";
             };
@@ -96,6 +99,7 @@ public record Adapter(boolean isAfter) implements Synchronization {
     private static String transaction() {
         try {
             bank.manager.begin();
+            operations = bank.manager.operations();
             String end = block();
             if (end.equals("raise")) {
                 bank.manager.rollback();
@@ -134,18 +138,21 @@ public record Adapter(boolean isAfter) implements Synchronization {
             if (fields.length == 1) {
                 return fields[0];
             }
-            try {
-                if (!fields[0].equals("runs")) {
-                    step(fields[0], fields[1], fields[fields.length - 1]);
-                }
-                ANSWERS.println(fields[0].equals("runs") ? innerRuns : "ok");
-            } catch (SQLException e) {
-                ANSWERS.println("error " + e.toString().replace('\n', ' '));
-            }
+            ANSWERS.println(fields[0].equals("runs") ? innerRuns
+                    : answerOf(() -> step(fields[0], fields[1], fields[fields.length - 1])));
         }
     }
 
-    private static void step(String verb, String name, String text) throws SQLException {
+    private static String answerOf(Checks.Body step) {
+        try {
+            step.run();
+            return "ok";
+        } catch (Exception e) {
+            return "error " + e.toString().replace('\n', ' ');
+        }
+    }
+
+    private static void step(String verb, String name, String text) throws Exception {
         if (spring != null && spring.step(verb, name, text)) {
             return;
         }
@@ -161,12 +168,32 @@ public record Adapter(boolean isAfter) implements Synchronization {
             case "commit" -> bank.sources.get(name).getConnection().commit();
             case "rollback" -> bank.sources.get(name).getConnection().rollback();
             case "joined" -> join(name, text);
+            case "escape" -> Bank.execute(new Bank(Bank.CLIENT, Bank.PATIENT).sources.get(name), text);
+            case "inner" -> manager.retry(Bank.newId(), () -> step(name, text));
+            case "txn" -> Bank.CLIENT.commit(new Operations().put(name, ""));
+            case "run" -> Bank.CLIENT.run(txn -> txn.put(name, ""));
+            case "independent", "independent-txn" -> {
+                Transaction outer = manager.suspend();
+                try {
+                    if (verb.equals("independent")) {
+                        manager.retry(() -> step(name, text));
+                    } else {
+                        step("txn", name, text);
+                    }
+                } finally {
+                    manager.resume(outer);
+                }
+            }
             case "take" -> bank.sources.get(name).getConnection().close();
             case "ping" -> bank.sources.get(name).getConnection().isValid(0);
-            case "bypass" -> ((Connection) bank.sources.get(name).getConnection().unwrap(PGConnection.class))
-                    .createStatement().execute(text);
+            case "bypass" -> bank.sources.get(name).getConnection().unwrap(PgConnection.class).createStatement().execute(text);
             default -> bank.sql(name, text);
         }
+    }
+
+    private static Void step(String database, String statement) throws SQLException {
+        bank.sql(database, statement);
+        return null;
     }
 
     private static void join(String name, String statement) throws SQLException {
@@ -174,8 +201,7 @@ public record Adapter(boolean isAfter) implements Synchronization {
         try {
             bank.manager.retry(() -> {
                 innerRuns++;
-                bank.sql(name, statement);
-                return null;
+                return step(name, statement);
             });
         } catch (Exception e) {
             throw new SQLException(e);

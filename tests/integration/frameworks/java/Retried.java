@@ -39,7 +39,7 @@ final class Retried implements Synchronization {
         for (String name : Bank.POOLS.keySet()) {
             bank.sql(name, "INSERT INTO trial VALUES ('" + row + "-" + runs + "')");
         }
-        if (runs == 1 && !firstIn.equals("-")) {
+        if ((runs == 1 || first.startsWith("/* always */")) && !firstIn.equals("-")) {
             bank.sql(firstIn, first);
         }
         return runs;

@@ -7,6 +7,7 @@ import assent.client.Snapshot;
 import assent.jta.AssentTransactionManager;
 import jakarta.persistence.Entity;
 import jakarta.persistence.Id;
+import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.HashMap;
 import java.util.Map;
@@ -94,9 +95,17 @@ final class SpringAdapter {
     }
 
     /** Returns false for a step that does not depend on Spring. */
-    boolean step(String verb, String database, String text) {
+    boolean step(String verb, String database, String text) throws SQLException {
         switch (verb) {
             case "sql" -> new JdbcTemplate(source(database)).execute(text);
+            case "escape" -> {
+                try (Connection own = source(database).getConnection()) {
+                    own.getAutoCommit();
+                    own.setAutoCommit(false);
+                    own.createStatement().execute(text);
+                    own.commit();
+                }
+            }
             case "entity" -> {
                 Trial trial = new Trial();
                 trial.id = text;

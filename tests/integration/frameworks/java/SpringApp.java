@@ -63,7 +63,7 @@ final class SpringApp implements AutoCloseable {
 
     final GenericApplicationContext beans = new GenericApplicationContext();
     private final List<String> options = new ArrayList<>(List.of("--spring.config.name=none", "--logging.level.root=off",
-            "--spring.main.banner-mode=off", "--assent.url=" + Bank.GATEWAY, "--assent.one-phase=true",
+            "--spring.main.banner-mode=off", "--assent.url=" + Bank.GATEWAY,
             "--assent.branch-timeout=90s", "--assent.request-timeout=15m", "--assent.jms.recovery-prefix=false",
             "--spring.flyway.enabled=false", "--spring.liquibase.enabled=false",
             "--spring.data.jpa.repositories.enabled=false"));

@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -61,7 +62,9 @@ public final class AssentClient {
         return blocks;
     }
 
+    /** Commits the operations. Like the other commits, it refuses to write while the thread has a transaction. */
     public Commit commit(Operations operations) {
+        requireOutside(operations);
         String id = newId();
         transport.entrance.check(id, operations);
         return transport.entrance.listen(operations,
@@ -70,7 +73,20 @@ public final class AssentClient {
 
     /** Commits at most once for this id. A repeated call with the same operations returns the first outcome. */
     public Commit commit(String id, Operations operations) {
+        requireOutside(operations);
         return Commit.fromJson(request(id, operations, null, Duration.ZERO).get());
+    }
+
+    private static void requireOutside(Operations operations) {
+        Blocks.Running running = Blocks.RUNNING.get();
+        if (running != null && !Set.of("get", "scan", "check").containsAll(operations.list.findValuesAsText("op"))) {
+            RefusedException refusal = Blocks.refusal("INSIDE_BLOCK", "these operations would commit although the"
+                    + " thread's transaction may roll back; add them to the manager's operations(), or commit them"
+                    + " outside the transaction, after suspend() or with Spring's propagation NOT_SUPPORTED", null);
+            if (running.refuse(refusal)) {
+                throw refusal;
+            }
+        }
     }
 
     /** Builds a commit request with this thread's trace context. Any thread can then send it. */
@@ -137,14 +153,10 @@ public final class AssentClient {
     /** Returns the commit of an id if there is one. Otherwise it makes sure that the id never commits. */
     public Optional<Commit> cancel(String id) {
         try {
-            return Optional.of(cancelOrFail(id));
+            return Optional.of(Commit.fromJson(call("DELETE", id, NO_BODY, new Attempts(transport.timeout), Map.of())));
         } catch (AbortedException e) {
             return Optional.empty();
         }
-    }
-
-    Commit cancelOrFail(String id) {
-        return Commit.fromJson(call("DELETE", id, NO_BODY, new Attempts(transport.timeout), Map.of()));
     }
 
     /** Returns the spans of time in which commits to a key may have been discarded. */
@@ -161,24 +173,15 @@ public final class AssentClient {
 
     /** Names from 1 to 256 branches with one request, as {@link #newBranch} does. Use them within a few seconds. */
     public List<Branch> newBranches(String database, Duration within, int count) {
-        return newBranches(database, within, count, new Attempts(transport.timeout));
-    }
-
-    /** Names a branch as {@link #newBranch} does, but fails as soon as each gateway has failed once. */
-    public Branch tryNewBranch(String database, Duration within) {
-        return newBranches(database, within, 1, new Attempts(transport.timeout, Duration.ZERO, false)).get(0);
+        JsonNode answer = requestNames(database, within, count, new Attempts(transport.timeout));
+        Branch first = Branch.fromJson(answer);
+        List<Branch> more = Transport.list(answer.path("more"), name -> first.renamed(name.asText()));
+        return Stream.concat(Stream.of(first), more.stream()).toList();
     }
 
     JsonNode requestNames(String database, Duration within, int count, Attempts attempts) {
         return transport.call("POST", "/v1/branches/" + Bytes.of(database).percentEncoded()
                 + "?count=" + count + "&within=" + within.toMillis() + "ms", NO_BODY, null, attempts, Map.of());
-    }
-
-    private List<Branch> newBranches(String database, Duration within, int count, Attempts attempts) {
-        JsonNode answer = requestNames(database, within, count, attempts);
-        Branch first = Branch.fromJson(answer);
-        List<Branch> more = Transport.list(answer.path("more"), name -> first.renamed(name.asText()));
-        return Stream.concat(Stream.of(first), more.stream()).toList();
     }
 
     /**

@@ -18,26 +18,27 @@ import java.util.function.Supplier;
 /** The requests of a transaction manager. Each commit leaves the names for a later one. It is thread-safe. */
 public final class Blocks {
     /**
-     * A name under which nothing has been prepared. The times are values of {@link System#nanoTime}.
+     * A name under which nothing has been prepared.
      *
-     * @param overlap the round-trip time from which a database is distant, or null if the gateway does not say
+     * @param expiryNanos a value of {@link System#nanoTime}
      * @param impaired whether a part of the cluster was unavailable
      */
-    public record Name(String database, Duration within, Branch branch, long receivedNanos, long expiryNanos,
-            Duration overlap, boolean impaired, Template template) {
-        public Name(String database, Duration within, Branch branch, long receivedNanos, long expiryNanos,
-                Duration overlap, boolean impaired) {
-            this(database, within, branch, receivedNanos, expiryNanos, overlap, impaired, null);
-        }
-
-        public Name(String database, Duration within, Branch branch, long receivedNanos, long expiryNanos) {
-            this(database, within, branch, receivedNanos, expiryNanos, null, false);
-        }
+    public record Name(String database, Duration within, Branch branch, long expiryNanos, boolean impaired,
+            Template template) {
     }
 
-    /** The id at which a sequence of attempts stands. It has committed, or has no outcome. */
-    public record Attempt(String id, boolean hasCommitted) {
+    /** The attempt at which an id stands. If it has committed, the list has its databases and services. */
+    public record Attempt(String id, boolean hasCommitted, List<String> committedIn) {
     }
+
+    /** A transaction that runs on a thread. */
+    public interface Running {
+        /** Fails the transaction, unless the application's code in it has ended. Returns whether it has done so. */
+        boolean refuse(Exception refusal);
+    }
+
+    /** Each thread has at most one transaction, whichever manager has begun it. */
+    public static final ThreadLocal<Running> RUNNING = new ThreadLocal<>();
 
     private record Key(String database, Duration within) {
     }
@@ -79,11 +80,6 @@ public final class Blocks {
     }
 
     /** Requests a name, and fails as soon as each gateway has failed once. */
-    public Branch tryName(String database, Duration within) {
-        return tryTakeName(database, within).branch();
-    }
-
-    /** Does the same as {@link #tryName}, and returns the whole answer. */
     public Name tryTakeName(String database, Duration within) {
         return nameOf(database, within,
                 client.requestNames(database, within, 1, new Attempts(transport.timeout, within, false)));
@@ -93,7 +89,31 @@ public final class Blocks {
     public Attempt follow(String id, Duration within) {
         JsonNode answer = transport.call("GET", AssentClient.pathOf(id) + "?attempts=true", new byte[0], id,
                 attempts(within), Map.of());
-        return new Attempt(answer.path("id").asText(), !answer.has("reason"));
+        return new Attempt(answer.path("id").asText(), !answer.has("reason"), committedIn(answer));
+    }
+
+    /** Returns the commit that a refusal with the reason ID_REUSED reports. */
+    public static Attempt commitOf(AssentException reuse) {
+        return new Attempt(reuse.id().orElseThrow(), true, committedIn(reuse.answer));
+    }
+
+    private static List<String> committedIn(JsonNode answer) {
+        return Transport.list(answer.path("committed_in"), JsonNode::asText);
+    }
+
+    /** Returns an abort that the manager has decided, and that another attempt can avoid. */
+    public static AbortedException abort(String reason, String message) {
+        return new AbortedException(Transport.failure(reason, message).put("repeatable", true), null);
+    }
+
+    public static RefusedException refusal(String reason, String message, String id) {
+        return new RefusedException(Transport.failure(reason, message), id);
+    }
+
+    /** Reads a key, and returns the cluster's id from the session token. Branch names have the same 16 digits. */
+    public String clusterId(String key) {
+        return client.pages(Range.key(Bytes.of(key)), Level.STRONG).findFirst().orElseThrow().required("session").asText()
+                .split("-")[1].substring(0, 16);
     }
 
     /**
@@ -113,22 +133,6 @@ public final class Blocks {
 
     private static boolean isConfirmed(JsonNode answer) {
         return !answer.path("databases").asText().equals("unconfirmed");
-    }
-
-    /** Does the work of {@link AssentClient#outcome} for a transaction with this branch timeout. */
-    public Optional<Commit> outcome(String id, Duration within) {
-        return client.outcome(id, attempts(within));
-    }
-
-    /**
-     * Cancels an id whose commit request has had no clear answer.
-     *
-     * @return whether the commit, if there was one, is confirmed
-     * @throws AbortedException if the id has not committed
-     */
-    public boolean resolve(String id, Duration within) {
-        Attempts lookups = attempts(within);
-        return client.cancelOrFail(id).confirmed() || confirm(id, within, lookups);
     }
 
     private Attempts attempts(Duration within) {
@@ -255,10 +259,8 @@ public final class Blocks {
     }
 
     private static Name nameOf(String database, Duration within, JsonNode answer) {
-        long now = System.nanoTime();
-        return new Name(database, within, Branch.fromJson(answer), now,
-                now + answer.path("keep_ms").asLong() * 1_000_000,
-                Duration.ofMillis(answer.path("overlap_ms").asLong()), answer.path("impaired").asBoolean(),
+        return new Name(database, within, Branch.fromJson(answer),
+                System.nanoTime() + answer.path("keep_ms").asLong() * 1_000_000, answer.path("impaired").asBoolean(),
                 new Template(answer.required("template")));
     }
 }

@@ -14,8 +14,8 @@ import java.util.regex.Pattern;
 public record Branch(String name, List<String> begin, List<String> prepare, List<String> prepareWithId) {
     /** The server needs much longer for these constant expressions than the client does. */
     private static final Pattern ID_ROW = Pattern.compile(
-            "CONCAT\\('assent-id-', LEFT\\(SHA2\\(X'(\\p{XDigit}++)', 256\\), "
-            + "32\\), '([^']*+)', RIGHT\\('([^']*+)', 16\\)\\), CONCAT\\('([^']*+)', RIGHT\\('\\3', 32\\)\\)");
+            "CONCAT\\('assent-id-', LEFT\\(SHA2\\(CONCAT\\(X'(\\p{XDigit}*+)', SUBSTRING_INDEX\\(X'(\\p{XDigit}++)', "
+            + "'~attempt-', 1\\)\\), 256\\), 32\\), '([^']*+)', RIGHT\\('([^']*+)', 16\\)\\), CONCAT\\('([^']*+)', RIGHT\\('\\4', 32\\)\\)");
 
     static Branch fromJson(JsonNode answer) {
         return new Branch(answer.get("branch").asText(), Transport.list(answer.get("begin"), JsonNode::asText),
@@ -35,10 +35,11 @@ public record Branch(String name, List<String> begin, List<String> prepare, List
 
     private static String evaluate(MatchResult row) {
         try {
-            byte[] hash = MessageDigest.getInstance("SHA-256").digest(HexFormat.of().parseHex(row.group(1)));
-            String digits = row.group(3).substring(row.group(3).length() - 32);
-            return "'assent-id-" + HexFormat.of().formatHex(hash, 0, 16) + row.group(2) + digits.substring(16) + "', '"
-                    + row.group(4) + digits + "'";
+            String first = new String(HexFormat.of().parseHex(row.group(1) + row.group(2)), UTF_8).split("~attempt-")[0];
+            byte[] hash = MessageDigest.getInstance("SHA-256").digest(first.getBytes(UTF_8));
+            String digits = row.group(4).substring(row.group(4).length() - 32);
+            return "'assent-id-" + HexFormat.of().formatHex(hash, 0, 16) + row.group(3) + digits.substring(16) + "', '"
+                    + row.group(5) + digits + "'";
         } catch (NoSuchAlgorithmException e) {
             return row.group();
         }

@@ -32,6 +32,7 @@ public sealed class Operations permits Transaction {
     String labelPreference;
     /** The thread that reports a long transaction also reads this. */
     volatile String label;
+    private volatile boolean sealed;
 
     public Operations() {
     }
@@ -44,11 +45,33 @@ public sealed class Operations permits Transaction {
         return list.size();
     }
 
-    /** Removes the operations that were added since {@link #size} returned this number. */
+    /**
+     * Removes the operations that were added since {@link #size} returned this number. Checks of versions stay, because
+     * the application still knows what it has read.
+     */
     public void truncate(int size) {
-        while (!list.isEmpty() && list.size() > size) {
-            list.remove(list.size() - 1);
+        for (int i = list.size() - 1; i >= Math.max(size, 0); i--) {
+            if (!list.get(i).has("version")) {
+                list.remove(i);
+            }
         }
+    }
+
+    /** Makes this instance refuse further operations, and returns a copy that accepts them. It is for managers. */
+    public Operations seal() {
+        sealed = true;
+        Operations copy = new Operations();
+        copy.list.addAll(list);
+        copy.combine = combine;
+        copy.waits = waits;
+        copy.labelPreference = labelPreference;
+        return copy;
+    }
+
+    /** Returns whether a statement or a call names this database or service. */
+    public boolean names(String participant) {
+        return list.findValuesAsText("database").contains(participant)
+                || list.findValuesAsText("service").contains(participant);
     }
 
     public Operations put(String key, String value) {
@@ -229,6 +252,10 @@ public sealed class Operations permits Transaction {
     }
 
     private Operations append(ObjectNode operation) {
+        if (sealed) {
+            throw new IllegalStateException("the transaction has ended, so this operation would be lost; add it before"
+                    + " the commit, or commit it outside the transaction with AssentClient.commit");
+        }
         list.add(operation);
         return this;
     }

@@ -19,9 +19,6 @@ public final class Reports {
      * @param mark the random number that the session shows, or 0
      */
     public record Session(String database, long number, String branch, long mark) {
-        public Session(String database, long number, String branch) {
-            this(database, number, branch, 0);
-        }
     }
 
     /**

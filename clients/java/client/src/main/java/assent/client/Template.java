@@ -35,6 +35,17 @@ public final class Template {
         return members.get("time_ms").asLong() + (nanos - receivedNanos) / 1_000_000;
     }
 
+    /** Returns whether the database is distant. If the threshold is null, the gateway decides. */
+    public boolean isDistant(Duration threshold) {
+        return threshold == null ? members.path("distant").asBoolean()
+                : Duration.ofMillis(members.path("round_trip_ms").asLong()).compareTo(threshold) >= 0;
+    }
+
+    /** Returns whether the server is MySQL, whose prepare frees no lock. */
+    public boolean keepsLocks() {
+        return members.has("keeps_locks");
+    }
+
     /** Returns whether the commit request may leave during the prepare. */
     public boolean canOverlap() {
         return members.has("overlapped");

@@ -12,12 +12,12 @@ public final class AlreadyCommittedException extends RollbackException {
 
     private final String id;
 
-    AlreadyCommittedException(String id) {
-        super("an earlier transaction has committed under the id " + id);
-        this.id = id;
+    AlreadyCommittedException(String attempt) {
+        super("an earlier transaction has committed under the id " + attempt);
+        this.id = Rules.ATTEMPT_SUFFIX.matcher(attempt).replaceFirst("");
     }
 
-    /** Returns the id that has committed, including a number that a retry has appended. */
+    /** Returns the id as the application has chosen it, whichever of its attempts has committed. */
     public String id() {
         return id;
     }

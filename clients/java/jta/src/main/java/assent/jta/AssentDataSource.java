@@ -7,6 +7,7 @@ import java.sql.SQLException;
 import java.sql.SQLFeatureNotSupportedException;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.Predicate;
 import java.util.logging.Logger;
 import javax.sql.DataSource;
 
@@ -15,10 +16,11 @@ public final class AssentDataSource implements DataSource, Snapshot.Source {
     final String database;
     final DataSource pool;
     final BranchNames names;
-    final Distance distance;
     final Reconnection reconnection = new Reconnection();
     /** Whether the way to MySQL has refused to allow several statements in one request. */
     volatile boolean refusesBatches;
+    /** Whether PostgreSQL is behind a pooler. It is null until the first transaction. */
+    volatile Boolean hasPooler;
     final AssentTransactionManager manager;
     private volatile Boolean readOnly;
 
@@ -26,8 +28,7 @@ public final class AssentDataSource implements DataSource, Snapshot.Source {
         this.manager = manager;
         this.database = Objects.requireNonNull(database);
         this.pool = Objects.requireNonNull(pool);
-        this.distance = new Distance(manager);
-        this.names = new BranchNames(manager, database, distance);
+        this.names = new BranchNames(manager, database);
     }
 
     /** Returns whether the pool's connections are read-only. The answer is kept, because MySQL's driver runs a query. */
@@ -81,8 +82,8 @@ public final class AssentDataSource implements DataSource, Snapshot.Source {
         if (transaction == null) {
             return new Handle(this, null, pool.getConnection()).proxy;
         }
-        LocalTransactions framework = transaction.localTransactions;
-        return framework != null && framework.isSuspendedIn(this) ? pool.getConnection() : transaction.connect(this);
+        Predicate<AssentDataSource> isSuspended = transaction.isSuspendedIn;
+        return isSuspended != null && isSuspended.test(this) ? pool.getConnection() : transaction.connect(this);
     }
 
     @Override

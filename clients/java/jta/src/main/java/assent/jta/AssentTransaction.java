@@ -1,16 +1,11 @@
 package assent.jta;
 
 import static jakarta.transaction.Status.STATUS_ACTIVE;
-import static jakarta.transaction.Status.STATUS_COMMITTED;
-import static jakarta.transaction.Status.STATUS_COMMITTING;
 import static jakarta.transaction.Status.STATUS_MARKED_ROLLBACK;
-import static jakarta.transaction.Status.STATUS_PREPARING;
-import static jakarta.transaction.Status.STATUS_ROLLEDBACK;
-import static jakarta.transaction.Status.STATUS_ROLLING_BACK;
-import static jakarta.transaction.Status.STATUS_UNKNOWN;
 
 import assent.client.AbortedException;
 import assent.client.AssentException;
+import assent.client.Blocks;
 import assent.client.MixedException;
 import assent.client.Operations;
 import assent.client.RefusedException;
@@ -39,61 +34,83 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import javax.transaction.xa.XAException;
 import javax.transaction.xa.XAResource;
 
 /**
- * One transaction. The change to STATUS_COMMITTING is the point of no return: until then any failure rolls back
- * every branch, and afterwards only Assent decides what happens to them, or the one database that has written.
+ * One transaction. The move to REQUESTED is the point of no return: until then any failure rolls back every branch,
+ * and afterwards only Assent decides what happens to them, or the one database that has written.
  */
-final class AssentTransaction implements Transaction {
+final class AssentTransaction implements Transaction, Blocks.Running {
+    static final String EARLIER_MIXED = "a part of an earlier transaction with this id may not have committed";
+    private static final AtomicInteger OPEN_TESTS = new AtomicInteger();
+
     final AssentTransactionManager manager;
     final Map<Object, Object> values = Collections.synchronizedMap(new HashMap<>());
-    final boolean onePhase;
-    final List<TransactionSavepoint> savepoints = new ArrayList<>();
-    /** These connections have left the branch for a transaction of their own. */
-    final List<DirectConnection> separateConnections = new ArrayList<>();
-    volatile LocalTransactions localTransactions;
-    /** This is null unless the transaction wraps a test. */
-    volatile Rehearsal rehearsal;
+    final Retries.Lessons lessons;
+    final Savepoints savepoints = new Savepoints(this);
+    final List<TransactionSavepoint> nested = new ArrayList<>();
     final Watchdog watchdog;
     final Operations operations = new Operations();
-    private final DatabaseBranches databases = new DatabaseBranches(this);
+    final DatabaseBranches databases = new DatabaseBranches(this);
+    /** This is null unless a framework allows local transactions. */
+    volatile Predicate<AssentDataSource> isSuspendedIn;
+    /** This is null unless the transaction wraps a test. */
+    volatile Rehearsal rehearsal;
+    /** If this is null, each connection keeps the level of its pool. */
+    volatile Isolation isolation;
+    volatile boolean readOnly;
+    /** This is null unless the application has chosen an id. */
+    volatile String chosenId;
+    volatile ChosenId lookup;
+    /** The id of the commit request, which is fixed when the prepare begins. It stays null in a direct commit. */
+    volatile String finalId;
     private final List<Synchronization> synchronizations = new CopyOnWriteArrayList<>();
     private final List<Synchronization> interposed = new CopyOnWriteArrayList<>();
     private final ResourceBranches resources;
     private final Duration limit;
-    private volatile int status = STATUS_ACTIVE;
+    private final boolean isRetried;
+    private volatile State state = State.OPEN;
+    private volatile boolean rollbackOnly;
     private volatile Throwable rollbackCause;
     /** This is set once the gateway has chosen this transaction as the victim of a deadlock. */
     private volatile SQLException deadlock;
     private volatile boolean interrupted;
-    private volatile Isolation isolation;
-    private volatile boolean readOnly;
     private volatile boolean unconfirmed;
-    private volatile String chosenId;
-    private volatile String finalId;
     private UUID key;
-    private boolean hasOperations;
-    private boolean usesCluster;
-    /** Whether it is an attempt of {@link Retries}. */
-    private boolean isRetried;
-    /** This id had no outcome just before the transaction began. */
-    private String unusedId;
+    /** The application's operations, and those that the manager adds for the commit request. */
+    private Operations request;
     private Thread completingThread;
 
-    AssentTransaction(AssentTransactionManager manager, Duration limit) {
+    AssentTransaction(AssentTransactionManager manager, Duration limit, Retries.Lessons lessons) {
         this.manager = manager;
-        this.onePhase = manager.onePhase;
+        this.isRetried = lessons != null;
+        this.lessons = isRetried ? lessons : new Retries.Lessons();
         this.resources = new ResourceBranches(manager, this::key);
         this.limit = limit;
         this.watchdog = new Watchdog(this, limit);
     }
 
+    /** Changes the state, and returns true. A transaction that is marked for rollback can move only to an answer. */
+    private synchronized boolean move(State next) {
+        if (rollbackOnly && next.precedes(State.COMMITTED)) {
+            return false;
+        } else if (!Rules.BLOCK_STATES.get(state.word).contains(next.word)) {
+            throw new IllegalStateException("a transaction cannot move from " + state.word + " to " + next.word);
+        } else if (state == State.OPEN) {
+            request = operations.seal();
+        }
+        state = next;
+        return true;
+    }
+
     @Override
     public int getStatus() {
-        return status;
+        State now = state;
+        return rollbackOnly && now.precedes(State.REQUESTED) ? STATUS_MARKED_ROLLBACK : now.status;
     }
 
     /** Most transactions never need their key, and random numbers take time. */
@@ -105,12 +122,11 @@ final class AssentTransaction implements Transaction {
     }
 
     boolean isCompleted() {
-        int now = status;
-        return now == STATUS_COMMITTED || now == STATUS_ROLLEDBACK || now == STATUS_UNKNOWN;
+        return State.REQUESTED.precedes(state);
     }
 
     boolean isConfirmed() {
-        return status == STATUS_COMMITTED && !unconfirmed;
+        return state == State.COMMITTED && !unconfirmed;
     }
 
     Operations operations() {
@@ -118,28 +134,9 @@ final class AssentTransaction implements Transaction {
         return operations;
     }
 
-    /** Returns the idempotency key, which is fixed when the prepare begins. */
-    String id() {
-        return finalId;
-    }
-
-    /** Returns null unless the application has chosen an id. */
-    String chosenId() {
-        return chosenId;
-    }
-
-    /** Returns null if each connection keeps the level of its pool. */
-    Isolation isolation() {
-        return isolation;
-    }
-
     void setIsolation(Isolation level) {
         requireNoConnection("the isolation level");
         isolation = level;
-    }
-
-    boolean isReadOnly() {
-        return readOnly;
     }
 
     void setReadOnly() {
@@ -154,22 +151,12 @@ final class AssentTransaction implements Transaction {
         }
     }
 
-    private boolean hasOnlyDatabases() {
+    boolean hasOnlyDatabases() {
         return chosenId == null && operations.isEmpty() && resources.isEmpty();
     }
 
     boolean isEmpty() {
         return hasOnlyDatabases() && databases.all.isEmpty();
-    }
-
-    boolean mayAvoidCluster() {
-        return (onePhase || readOnly) && hasOnlyDatabases();
-    }
-
-    /** Returns whether it is worth a request to find out that a branch has only read, once more branches have joined. */
-    boolean looksForReaders(int joining) {
-        return chosenId == null
-                && (onePhase ? databases.all.size() + joining > 1 || readOnly && !hasOnlyDatabases() : readOnly);
     }
 
     boolean supportsSavepoints() {
@@ -179,68 +166,64 @@ final class AssentTransaction implements Transaction {
     TransactionSavepoint setSavepoint() throws SQLException {
         if (!supportsSavepoints()) {
             throw new SQLFeatureNotSupportedException(TransactionSavepoint.UNSUPPORTED);
-        } else if (status != STATUS_ACTIVE) {
+        } else if (getStatus() != STATUS_ACTIVE) {
             throw inactive();
         }
         TransactionSavepoint savepoint = new TransactionSavepoint(this);
         for (DatabaseBranch branch : databases.all) {
             savepoint.setIn(branch);
         }
-        savepoints.add(savepoint);
+        nested.add(savepoint);
         return savepoint;
     }
 
     /** Revokes the application's own mark, but not one that a failure has caused. */
     synchronized void clearRollbackOnly() {
-        if (acceptsWork()) {
-            status = STATUS_ACTIVE;
-        }
+        rollbackOnly &= !acceptsWork();
     }
 
     synchronized boolean acceptsWork() {
-        return status == STATUS_ACTIVE
-                || status == STATUS_MARKED_ROLLBACK && rollbackCause == null && completingThread == null;
+        return state == State.OPEN && (!rollbackOnly || rollbackCause == null && completingThread == null);
     }
 
+    void rehearse(Rehearsal test) {
+        OPEN_TESTS.addAndGet(rehearsal == null ? 1 : 0);
+        rehearsal = test;
+    }
+
+    /** The commit reports an obstacle. A test looks its last id up only if it commits its transaction after all. */
     void setId(String id) {
         requireOpen();
+        ChosenId.checked(id);
         if (rehearsal != null) {
             rehearsal.setId(id);
         }
-        noteId(id);
-    }
-
-    /** If a test commits its transaction after all, the last id counts. */
-    void noteId(String id) {
+        lookup = rehearsal == null ? ChosenId.lookUp(manager, id) : null;
         chosenId = id;
-    }
-
-    /** Makes this an attempt of {@link Retries}, which has looked up the id unless that is null. */
-    void beginAttempt(String id, long firstBeganNanos) {
-        isRetried = true;
-        watchdog.firstBeganNanos = firstBeganNanos;
-        chosenId = unusedId = id;
     }
 
     @Override
     public void setRollbackOnly() {
-        if (rehearsal != null && status == STATUS_ACTIVE) {
+        if (rehearsal != null && getStatus() == STATUS_ACTIVE) {
             rehearsal.noteRollback();
         }
-        if (!markForRollback(null) && status != STATUS_ROLLING_BACK) {
+        if (!markForRollback(null)) {
             throw new IllegalStateException("the transaction is committing or has completed");
         }
     }
 
+    @Override
+    public synchronized boolean refuse(Exception refusal) {
+        return state == State.OPEN && markForRollback(refusal);
+    }
+
     /** Returns false if it is too late. */
     synchronized boolean markForRollback(Throwable cause) {
-        if (status != STATUS_ACTIVE && status != STATUS_PREPARING && status != STATUS_MARKED_ROLLBACK) {
+        if (!state.precedes(State.REQUESTED)) {
             return false;
         }
-        status = STATUS_MARKED_ROLLBACK;
-        if (rollbackCause == null) {
-            rollbackCause = cause;
-        }
+        rollbackCause = rollbackCause == null ? cause : rollbackCause;
+        rollbackOnly = true;
         return true;
     }
 
@@ -291,7 +274,7 @@ final class AssentTransaction implements Transaction {
         for (DatabaseBranch branch : databases.all) {
             if (branch.source == source) {
                 branch.requireUsable();
-                return handle(branch);
+                return branch.newHandle();
             }
         }
         if (!acceptsWork()) {
@@ -303,24 +286,14 @@ final class AssentTransaction implements Transaction {
                 return branch.connection;
             }
             add(branch);
-            for (TransactionSavepoint savepoint : savepoints) {
+            for (TransactionSavepoint savepoint : nested) {
                 savepoint.setIn(branch);
             }
-            return handle(branch);
+            return branch.newHandle();
         } catch (SQLException | RuntimeException | Error e) {
             markForRollback(e);
             throw e;
         }
-    }
-
-    /** A framework may obtain a connection long before its first statement, so that does not count as an entry. */
-    void enter(DatabaseBranch branch) {
-        databases.enter(branch);
-    }
-
-    private Connection handle(DatabaseBranch branch) {
-        Connection handle = new Handle(branch.source, branch, branch.connection).proxy;
-        return localTransactions == null ? handle : new DirectConnection(branch, handle).proxy;
     }
 
     private void add(DatabaseBranch branch) throws SQLException {
@@ -365,13 +338,13 @@ final class AssentTransaction implements Transaction {
         try {
             if (!prepare()) {
                 reportRollback(rollbackBranches(), rollbackCause);
-            } else if (usesCluster) {
+            } else if (finalId != null) {
                 decide();
             } else {
                 commitInOnePhase();
             }
         } finally {
-            databases.finishReaders(status == STATUS_COMMITTED);
+            databases.finishReaders(state == State.COMMITTED);
             endCompletion(outer);
         }
     }
@@ -383,7 +356,7 @@ final class AssentTransaction implements Transaction {
             if (!rollbackBranches()) {
                 throw new SystemException("the rollback is incomplete: a part of the transaction may have committed");
             }
-            status = STATUS_ROLLEDBACK;
+            move(State.FAILED);
         } finally {
             endCompletion(outer);
         }
@@ -393,46 +366,42 @@ final class AssentTransaction implements Transaction {
     private boolean prepare() {
         try {
             beforeCompletion();
-            for (DirectConnection connection : separateConnections) {
-                connection.requireFinished();
-            }
-            if (chosenId != null && !chosenId.equals(unusedId) && status == STATUS_ACTIVE) {
-                checkId();
-            }
-            if (advance(STATUS_ACTIVE, STATUS_PREPARING)) {
-                prepareBranches();
-            }
-            if (usesCluster && Thread.currentThread().isInterrupted()) {
-                throw new InterruptedException("the thread was interrupted");
+            if (move(State.ENDING)) {
+                requireCommittable();
+                if (databases.chooseWriters()) {
+                    prepareBranches();
+                }
             }
         } catch (Exception | Error e) {
             markForRollback(e);
         }
-        return advance(STATUS_PREPARING, STATUS_COMMITTING);
+        return move(State.REQUESTED);
     }
 
-    private void checkId() throws AlreadyCommittedException {
-        if (isRetried) {
-            chosenId = Retries.freeId(manager, Retries.checked(chosenId));
-        } else if (manager.client.blocks().outcome(chosenId, manager.branchTimeout).isPresent()) {
-            throw new AlreadyCommittedException(chosenId);
+    private void requireCommittable() throws Exception {
+        savepoints.requireWhole();
+        if (rehearsal == null && OPEN_TESTS.get() > 0 && (!hasOnlyDatabases() || databases.hasEntered())
+                && !Handle.isForSequence()) {
+            throw new SQLException("a test's transaction is open, and its rollback would not undo this one; join that"
+                    + " transaction, or test REQUIRES_NEW and other threads in a test that has none", "25001");
+        }
+        lookup = lookup == null && chosenId != null ? ChosenId.lookUp(manager, chosenId) : lookup;
+        if (lookup != null && lookup.obstacleFor(this) instanceof Exception obstacle) {
+            throw obstacle;
         }
     }
 
-    private void prepareBranches() throws SQLException, XAException {
-        boolean allowsOneWriter = onePhase && hasOnlyDatabases();
-        databases.separateReaders(allowsOneWriter);
-        usesCluster = !mayAvoidCluster() || databases.writers.size() > (allowsOneWriter ? 1 : 0);
-        if (usesCluster) {
-            finalId = chosenId == null ? resources.newId() : chosenId;
-            hasOperations = !operations.isEmpty();
-            manager.client.blocks().admit(finalId, operations);
-            databases.preflight(operations);
-            resources.prepare(operations);
+    private void prepareBranches() throws SQLException, XAException, InterruptedException {
+        finalId = chosenId == null ? resources.newId() : lookup.attempt().id();
+        manager.client.blocks().admit(finalId, request);
+        databases.preflight(request);
+        if (move(State.PREPARING)) {
+            resources.prepare(request);
             // If an overlapped prepare failed, it would use up a chosen id as aborted.
-            databases.prepareWriters(chosenId == null);
-        } else if (!databases.writers.isEmpty()) {
-            databases.writers.get(0).endWork();
+            databases.prepareWriters(chosenId == null && !lessons.awaitsPrepares);
+        }
+        if (Thread.currentThread().isInterrupted()) {
+            throw new InterruptedException("the thread was interrupted");
         }
     }
 
@@ -446,7 +415,7 @@ final class AssentTransaction implements Transaction {
         if (refusal != null) {
             reportRollback(rollbackBranches(), refusal);
         }
-        status = STATUS_COMMITTED;
+        move(State.COMMITTED);
     }
 
     private void decide()
@@ -469,65 +438,77 @@ final class AssentTransaction implements Transaction {
         if (mixed != null) {
             outcomes.add(databases.writers.size() == 1 ? Outcome.ROLLED_BACK : Outcome.DAMAGED);
         }
-        if (hasOperations || mixed == null && !databases.writers.isEmpty()) {
+        if (!operations.isEmpty() || mixed == null && !databases.writers.isEmpty()) {
             outcomes.add(Outcome.COMMITTED);
         }
         if (outcomes.equals(Set.of(Outcome.ROLLED_BACK))) {
-            status = STATUS_ROLLEDBACK;
+            move(State.FAILED);
             throw failure(HeuristicRollbackException::new, "every branch was rolled back against the decision", mixed);
         } else if (outcomes.contains(Outcome.ROLLED_BACK) || outcomes.contains(Outcome.DAMAGED)) {
-            throw failure(HeuristicMixedException::new, "a part of the transaction may not have committed", mixed);
+            throw mixed("a part of the transaction may not have committed", mixed);
         }
-        status = STATUS_COMMITTED;
+        move(State.COMMITTED);
     }
 
     /** Returns whether the commit is confirmed. */
     private boolean submit() throws SQLException {
         long firstNanos = System.nanoTime();
         try {
-            return databases.submit(finalId, operations, chosenId == null);
+            return databases.submit(finalId, request, chosenId == null);
         } catch (UnknownException e) {
             if (!isRetried || Thread.currentThread().isInterrupted()) {
                 throw e;
             }
             try {
                 Duration age = Duration.ofNanos(System.nanoTime() - firstNanos);
-                return manager.client.blocks().settle(finalId, operations, manager.branchTimeout, age);
+                return manager.client.blocks().settle(finalId, request, manager.branchTimeout, age);
             } catch (RefusedException refusal) {
                 throw refusal.reason().equals("ID_REUSED") ? refusal : e;
             }
         }
     }
 
-    private void reportAbort(AssentException abort) throws RollbackException, HeuristicMixedException {
+    private void reportAbort(AssentException abort) throws RollbackException, HeuristicMixedException, SystemException {
         boolean leavesToRecovery = abort.isRepeated() && abort instanceof RefusedException;
         Throwable cause = databases.afterAbort(abort); // This comes first, because it does not need the cluster.
-        boolean complete = leavesToRecovery || resources.rollbackIfAborted();
-        reportRollback(complete && !databases.outlastRollback(), cause);
+        boolean complete = (leavesToRecovery || resources.rollbackIfAborted()) && !databases.outlastRollback();
+        if (complete && abort.reason().equals("ID_REUSED")) {
+            cause = switch (abort.otherOutcome().orElse("")) {
+                case "committed" -> new ChosenId(Blocks.commitOf(abort), null).obstacleFor(this);
+                case "aborted" -> Blocks.abort("CONFLICT", "a concurrent call has aborted the id " + finalId);
+                case "mixed" -> throw mixed(EARLIER_MIXED, abort);
+                default -> throw failure(SystemException::new,
+                        "another call has used the id " + finalId + ", and its outcome is unknown", abort);
+            };
+        }
+        reportRollback(complete, cause);
     }
 
     private void reportRollback(boolean complete, Throwable cause) throws RollbackException, HeuristicMixedException {
-        if (!complete) {
-            throw failure(HeuristicMixedException::new, "a part of the transaction may have committed", cause);
+        if (!complete || lookup != null && lookup.failure() instanceof MixedException) {
+            throw mixed(complete ? EARLIER_MIXED : "a part of the transaction may have committed", cause);
         }
-        status = STATUS_ROLLEDBACK;
+        move(State.FAILED);
         throw failure(RollbackException::new, "the transaction was rolled back",
                 manager.markIfTransient(deadlock == null ? cause : deadlock));
     }
 
+    private HeuristicMixedException mixed(String message, Throwable cause) {
+        move(State.MIXED);
+        return failure(HeuristicMixedException::new, message, cause);
+    }
+
     /** Returns false if a part may have committed. */
     private boolean rollbackBranches() {
-        synchronized (this) {
-            status = STATUS_ROLLING_BACK;
-        }
+        markForRollback(null);
         databases.rollBackAll();
         return resources.rollback() && !databases.outlastRollback();
     }
 
     /** Returns whether the transaction can still hold up others without a decision, or wait for them. */
     boolean mayWait() {
-        if (status == STATUS_COMMITTING) {
-            return !usesCluster || databases.all.stream().anyMatch(DatabaseBranch::isPreparingInBackground);
+        if (state == State.REQUESTED) {
+            return finalId == null || databases.all.stream().anyMatch(DatabaseBranch::isPreparingInBackground);
         }
         return !isCompleted() && !interrupted;
     }
@@ -574,7 +555,7 @@ final class AssentTransaction implements Transaction {
     private void beforeCompletion() {
         int ordinaryDone = 0;
         int interposedDone = 0;
-        while (status == STATUS_ACTIVE) {
+        while (!rollbackOnly) {
             if (ordinaryDone < synchronizations.size()) {
                 synchronizations.get(ordinaryDone++).beforeCompletion();
             } else if (interposedDone < interposed.size()) {
@@ -590,54 +571,46 @@ final class AssentTransaction implements Transaction {
         if (completingThread != null) {
             boolean insideCallback = completingThread == Thread.currentThread() && !isCompleted();
             if (manager.current() == this && !insideCallback) {
-                manager.associate(null);
+                AssentTransactionManager.associate(null);
             }
             throw new IllegalStateException("commit or rollback has already been called for this transaction");
         }
         completingThread = Thread.currentThread();
-        AssentTransaction previous = manager.associate(this);
+        AssentTransaction previous = AssentTransactionManager.associate(this);
         return previous == this ? null : previous;
     }
 
     private void endCompletion(AssentTransaction outer) {
         watchdog.stop();
+        OPEN_TESTS.addAndGet(rehearsal == null ? 0 : -1);
         if (!isCompleted()) {
-            status = STATUS_UNKNOWN;
+            move(state == State.REQUESTED ? State.UNKNOWN : State.MIXED);
         }
-        manager.associate(null);
+        AssentTransactionManager.associate(null);
         try {
             interposed.forEach(this::afterCompletion);
             synchronizations.forEach(this::afterCompletion);
         } finally {
-            manager.associate(outer);
+            AssentTransactionManager.associate(outer);
         }
     }
 
     private void afterCompletion(Synchronization synchronization) {
         try {
-            synchronization.afterCompletion(status);
+            synchronization.afterCompletion(state.status);
         } catch (RuntimeException | Error e) {
             AssentTransactionManager.LOG.log(Level.WARNING, "afterCompletion failed; the outcome is unchanged", e);
         }
     }
 
-    private synchronized boolean advance(int from, int to) {
-        if (status != from) {
-            return false;
-        }
-        status = to;
-        return true;
-    }
-
     private void requireOpen() {
-        int now = status;
-        if (now != STATUS_ACTIVE && now != STATUS_MARKED_ROLLBACK) {
+        if (state != State.OPEN) {
             throw new IllegalStateException("the transaction is no longer active");
         }
     }
 
     private void requireNotMarked() throws RollbackException {
-        if (status == STATUS_MARKED_ROLLBACK) {
+        if (rollbackOnly) {
             throw failure(RollbackException::new, "the transaction is marked for rollback", rollbackCause);
         }
     }

@@ -1,6 +1,8 @@
 package assent.jta;
 
 import assent.client.AssentClient;
+import assent.client.AssentException;
+import assent.client.Blocks;
 import assent.client.Operations;
 import jakarta.transaction.HeuristicMixedException;
 import jakarta.transaction.HeuristicRollbackException;
@@ -17,8 +19,10 @@ import jakarta.transaction.UserTransaction;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
@@ -26,6 +30,7 @@ import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 import javax.sql.DataSource;
 
@@ -37,8 +42,9 @@ public final class AssentTransactionManager
     final AssentClient client;
     final Duration branchTimeout;
     final Executor background = Executors.newCachedThreadPool(this::daemon);
+    final Set<String> databases = ConcurrentHashMap.newKeySet();
     volatile XaRecovery recovery;
-    volatile boolean onePhase;
+    volatile boolean onePhase = true;
     volatile boolean combines = true;
     volatile Function<String, RuntimeException> timeoutException;
     volatile boolean waitsForDatabases = true;
@@ -46,7 +52,6 @@ public final class AssentTransactionManager
     private volatile UnaryOperator<Throwable> transientException;
     private final Retries retries = new Retries(this);
     private final Duration defaultTimeout;
-    private final ThreadLocal<AssentTransaction> current = new ThreadLocal<>();
     private final ThreadLocal<Duration> threadTimeout = new ThreadLocal<>();
     private final ScheduledThreadPoolExecutor timer = new ScheduledThreadPoolExecutor(1, this::daemon);
     private volatile Future<?> tick = CompletableFuture.completedFuture(null);
@@ -81,6 +86,7 @@ public final class AssentTransactionManager
      * @param pool an ordinary data source for the same database, usually a connection pool
      */
     public DataSource dataSource(String database, DataSource pool) {
+        databases.add(database);
         return new AssentDataSource(this, database, pool);
     }
 
@@ -94,7 +100,8 @@ public final class AssentTransactionManager
 
     /**
      * Sets whether a transaction commits without the cluster if it writes to at most one database, and has no
-     * operations, no other XAResource and no chosen id. Such a commit has no outcome that could be looked up.
+     * operations, no other XAResource and no chosen id. Such a commit has no outcome that could be looked up. The default
+     * is true.
      */
     public void setOnePhase(boolean onePhase) {
         this.onePhase = onePhase;
@@ -103,10 +110,6 @@ public final class AssentTransactionManager
     /** Sets whether concurrent transactions that have only branches share their votes. The default is true. */
     public void setCombine(boolean combines) {
         this.combines = combines;
-    }
-
-    public boolean isOnePhase() {
-        return onePhase;
     }
 
     /** Lets a framework replace the SQLException for a new connection or statement after the transaction's timeout. */
@@ -128,10 +131,9 @@ public final class AssentTransactionManager
     }
 
     /**
-     * Sets the round-trip time to a PostgreSQL or MariaDB server from which {@code commit} sends its request while
-     * that server is still preparing. This saves one round trip. The manager takes the fastest recent statement as
-     * the round-trip time. Zero means always, and a very long time means never. The default is null, which selects the
-     * gateway's value, or 5 milliseconds if the gateway has none.
+     * Sets the round-trip time from the gateway to a participant from which {@code commit} sends its request while that
+     * database is still preparing. This saves one round trip. Zero means always, and a very long time means never. The
+     * default is null, which lets the gateway decide.
      */
     public void setOverlapThreshold(Duration roundTrip) {
         if (roundTrip != null && roundTrip.isNegative()) {
@@ -150,7 +152,7 @@ public final class AssentTransactionManager
      * @throws Exception that of the last attempt's work, or of its {@link #commit}
      */
     public <T> T retry(Callable<T> work) throws Exception {
-        AssentTransaction outer = current.get();
+        AssentTransaction outer = current();
         if (outer == null) {
             return retries.run(null, work);
         }
@@ -163,16 +165,15 @@ public final class AssentTransactionManager
     }
 
     /**
-     * Does the same as {@link #retry(Callable)} under an idempotency key. If the key has a stored abort, the next attempt
-     * uses {@code ID~attempt-2}, then {@code ID~attempt-3}, and so on.
+     * Does the same as {@link #retry(Callable)} under an idempotency key.
      *
-     * @throws IllegalArgumentException if the key ends with such a suffix
-     * @throws AlreadyCommittedException if another call has committed under one of these keys
+     * @throws IllegalArgumentException if the key ends with a reserved suffix, such as {@code ~attempt-2}
+     * @throws AlreadyCommittedException if another call has committed under this key
      * @throws NotSupportedException if the thread already has a transaction, unless that is a test's
      */
     public <T> T retry(String id, Callable<T> work) throws Exception {
         Objects.requireNonNull(id);
-        AssentTransaction outer = current.get();
+        AssentTransaction outer = current();
         return outer != null && outer.rehearsal != null ? outer.rehearsal.run(id, work) : retries.run(id, work);
     }
 
@@ -189,19 +190,20 @@ public final class AssentTransactionManager
         return required()::isConfirmed;
     }
 
-    /** Sets the idempotency key of the current transaction. If the key already has an outcome, commit rolls back. */
+    /** Sets the idempotency key of the current transaction. If the key has committed or is cancelled, commit rolls back. */
     public void setTransactionId(String id) {
         required().setId(Objects.requireNonNull(id));
     }
 
     /**
      * Declares that the current transaction wraps a test. The code under test can then use several ids in it,
-     * each of them once. If the test commits after all, it does so under the last id.
+     * each of them once. If the test commits after all, it does so under the last id. Until it ends, no other
+     * transaction in the process can commit a write.
      *
      * @param refusal returns the exception with which {@link #setTransactionId} refuses a used id, in place of the commit
      */
     public void setTransactionForTest(Function<RollbackException, RuntimeException> refusal) {
-        required().rehearsal = new Rehearsal(required(), Objects.requireNonNull(refusal));
+        required().rehearse(new Rehearsal(required(), Objects.requireNonNull(refusal)));
     }
 
     /**
@@ -215,8 +217,7 @@ public final class AssentTransactionManager
     }
 
     /**
-     * Declares that the current transaction only reads. If that is true, it prepares nothing. With
-     * {@link #setOnePhase}, its connections also become read-only.
+     * Declares that the current transaction only reads. Its connections become read-only.
      *
      * @throws IllegalStateException if the transaction has already obtained a connection
      */
@@ -225,11 +226,13 @@ public final class AssentTransactionManager
     }
 
     /**
-     * Lets code inside the current transaction run local transactions on connections of its own, as it can under a
-     * framework's manager for a single database. Otherwise every connection belongs to the branch, and cannot commit.
+     * Lets code inside the current transaction end a local transaction in which it has only read, as it can under a
+     * framework's manager for a single database. Otherwise every such call fails the transaction.
+     *
+     * @param isSuspendedIn whether a local transaction manager has suspended the transaction in a data source
      */
-    public void allowLocalTransactions(LocalTransactions framework) {
-        required().localTransactions = Objects.requireNonNull(framework);
+    public void allowLocalTransactions(Predicate<AssentDataSource> isSuspendedIn) {
+        required().isSuspendedIn = Objects.requireNonNull(isSuspendedIn);
     }
 
     /**
@@ -248,17 +251,28 @@ public final class AssentTransactionManager
 
     /** Returns whether an error or a timeout, and not only {@link #setRollbackOnly}, has doomed the transaction. */
     public boolean hasTransactionFailed() {
-        AssentTransaction transaction = current.get();
+        AssentTransaction transaction = current();
         return transaction != null && !transaction.acceptsWork();
     }
 
     @Override
     public void begin() throws NotSupportedException {
-        if (current.get() != null) {
-            throw new NotSupportedException("the thread already has a transaction; suspend it first");
+        begin(null);
+    }
+
+    /** The lessons are null unless this is an attempt of {@link #retry}. */
+    AssentTransaction begin(Retries.Lessons lessons) throws NotSupportedException {
+        if (Blocks.RUNNING.get() != null) {
+            NotSupportedException refusal = new NotSupportedException("the thread already has a transaction; join it,"
+                    + " or suspend it first, as Spring's propagation REQUIRES_NEW does");
+            Blocks.RUNNING.get().refuse(refusal);
+            throw refusal;
         }
-        current.set(new AssentTransaction(this, Objects.requireNonNullElse(threadTimeout.get(), defaultTimeout)));
-        current.get().watchdog.start();
+        AssentTransaction transaction =
+                new AssentTransaction(this, Objects.requireNonNullElse(threadTimeout.get(), defaultTimeout), lessons);
+        Blocks.RUNNING.set(transaction);
+        transaction.watchdog.start();
+        return transaction;
     }
 
     @Override
@@ -274,13 +288,13 @@ public final class AssentTransactionManager
 
     @Override
     public int getStatus() {
-        AssentTransaction transaction = current.get();
+        AssentTransaction transaction = current();
         return transaction == null ? Status.STATUS_NO_TRANSACTION : transaction.getStatus();
     }
 
     @Override
     public Transaction getTransaction() {
-        return current.get();
+        return current();
     }
 
     @Override
@@ -298,12 +312,12 @@ public final class AssentTransactionManager
 
     @Override
     public Transaction suspend() {
-        return associate(null);
+        return current() == null ? null : associate(null);
     }
 
     @Override
     public void resume(Transaction transaction) throws InvalidTransactionException {
-        if (current.get() != null) {
+        if (current() != null || transaction != null && Blocks.RUNNING.get() != null) {
             throw new IllegalStateException("the thread already has a transaction");
         }
         if (transaction instanceof AssentTransaction own && own.manager == this && !own.isCompleted()) {
@@ -315,7 +329,7 @@ public final class AssentTransactionManager
 
     @Override
     public Object getTransactionKey() {
-        AssentTransaction transaction = current.get();
+        AssentTransaction transaction = current();
         return transaction == null ? null : transaction.key();
     }
 
@@ -345,17 +359,21 @@ public final class AssentTransactionManager
     }
 
     AssentTransaction current() {
-        return current.get();
+        return Blocks.RUNNING.get() instanceof AssentTransaction transaction && transaction.manager == this
+                ? transaction : null;
     }
 
+    /** Only {@link #retry} raises the isolation level, so a framework would repeat a lost lock in vain. */
     Throwable markIfTransient(Throwable cause) {
-        return transientException != null && Failures.isTransient(cause) ? transientException.apply(cause) : cause;
+        boolean needsLevel = cause instanceof AssentException abort && abort.reason().equals(Failures.LOCK_NOT_KEPT);
+        return transientException != null && !needsLevel && Failures.isTransient(cause)
+                ? transientException.apply(cause) : cause;
     }
 
     /** Replaces the thread's transaction, and returns the previous one. */
-    AssentTransaction associate(AssentTransaction transaction) {
-        AssentTransaction previous = current.get();
-        current.set(transaction);
+    static AssentTransaction associate(AssentTransaction transaction) {
+        AssentTransaction previous = (AssentTransaction) Blocks.RUNNING.get();
+        Blocks.RUNNING.set(transaction);
         return previous;
     }
 
@@ -369,7 +387,7 @@ public final class AssentTransactionManager
     }
 
     private AssentTransaction required() {
-        AssentTransaction transaction = current.get();
+        AssentTransaction transaction = current();
         if (transaction == null) {
             throw new IllegalStateException("the thread has no transaction");
         }

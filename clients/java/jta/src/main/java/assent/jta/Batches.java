@@ -4,17 +4,21 @@ import java.lang.reflect.InvocationTargetException;
 import java.sql.Connection;
 import java.sql.SQLException;
 
-/** Whether a connection can send several statements to MySQL in one request. The server stops at the first error. */
+/**
+ * Whether a connection can send several statements to MySQL in one request. The server stops at the first error. Unless
+ * the application has allowed that, it is on only while no text of the application with a semicolon can be sent.
+ */
 final class Batches {
     private static final String MYSQL = "com.mysql.cj.jdbc.JdbcConnection";
-    private static final Batches IMPOSSIBLE = new Batches(false, null);
 
     /** Whether the application has set allowMultiQueries. */
-    final boolean areAllowed;
+    private final boolean areAllowed;
     /** The session of MySQL's driver, which can allow them in a request of its own, or null. */
     private final Object session;
+    private boolean areOn;
+    private boolean mayBeOn;
 
-    private Batches(boolean areAllowed, Object session) {
+    Batches(boolean areAllowed, Object session) {
         this.areAllowed = areAllowed;
         this.session = session;
     }
@@ -30,7 +34,7 @@ final class Batches {
             Object server = Drivers.call(session, "getServerSession");
             return new Batches(allowsInMysql(server), session);
         } catch (ReflectiveOperationException | RuntimeException e) {
-            return IMPOSSIBLE;
+            return new Batches(false, null);
         }
     }
 
@@ -44,11 +48,26 @@ final class Batches {
         return areAllowed || session != null;
     }
 
+    boolean areOn() {
+        return areAllowed || areOn;
+    }
+
+    boolean needTurningOff() {
+        return mayBeOn;
+    }
+
+    /** With rewriteBatchedStatements, the driver turns them off after a batch of the application. */
+    void doubt() {
+        areOn = false;
+    }
+
     /** Allows or forbids them, unless the application has allowed them. */
     void turn(boolean on) throws SQLException {
         try {
-            if (!areAllowed) {
+            if (!areAllowed && session != null && (on ? !areOn : mayBeOn)) {
+                mayBeOn = true;
                 Drivers.call(session, on ? "enableMultiQueries" : "disableMultiQueries");
+                areOn = mayBeOn = on;
             }
         } catch (ReflectiveOperationException e) {
             Throwable cause = e instanceof InvocationTargetException ? e.getCause() : e;

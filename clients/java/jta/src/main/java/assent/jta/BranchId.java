@@ -12,7 +12,10 @@ import javax.transaction.xa.XAException;
 import javax.transaction.xa.XAResource;
 import javax.transaction.xa.Xid;
 
-/** An Xid. The global part identifies the owner's key prefix and the transaction, so recovery needs no node name. */
+/**
+ * An Xid. The global part identifies the owner's key prefix and the transaction, so recovery needs no node name. The
+ * qualifier is a number and "@CLUSTER". Stored branches of 0.6.0 and earlier have only the number.
+ */
 record BranchId(String global, String qualifier) implements Xid {
     /** The letters ASNT. */
     private static final int FORMAT = 0x41534e54;
@@ -34,6 +37,10 @@ record BranchId(String global, String qualifier) implements Xid {
     /** Returns the id of the transaction unless the application chose one. It has the form of a generated id. */
     String transactionId(String prefix) {
         return prefix + global.substring(UUID_DIGITS) + "0000";
+    }
+
+    boolean isOfOtherCluster(String own) {
+        return qualifier.contains("@") && !qualifier.endsWith("@" + own);
     }
 
     /** Returns how a decision lists this branch. */

@@ -9,7 +9,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Supplies the names of one database's branches. A branch that may never need the gateway derives its name from the
+ * Supplies the names of one database's branches. A branch may never need the gateway, so it derives its name from the
  * gateway's latest one.
  */
 final class BranchNames {
@@ -25,21 +25,25 @@ final class BranchNames {
 
     private final AssentTransactionManager manager;
     private final String database;
-    private final Distance distance;
     private long lastFetchMillis;
     private volatile Template latest;
     private CompletableFuture<Void> firstFetch;
     private CompletableFuture<Void> firstWait;
 
-    BranchNames(AssentTransactionManager manager, String database, Distance distance) {
+    BranchNames(AssentTransactionManager manager, String database) {
         this.manager = manager;
         this.database = database;
-        this.distance = distance;
+    }
+
+    boolean isDistant() {
+        return latest != null && latest.isDistant(manager.overlapThreshold);
     }
 
     /** Returns a new name without a request, once the gateway has supplied one. */
-    Derived derive() {
-        if (latest == null) {
+    Derived derive(boolean needsCluster) throws SQLException {
+        if (latest == null && needsCluster) {
+            manager.client.blocks().keep(next());
+        } else if (latest == null) {
             fetchFirst().join();
         }
         Template model = latest;
@@ -48,7 +52,8 @@ final class BranchNames {
 
     /** Tries at most once a second. Transactions wait only briefly, and a slow request continues in the background. */
     private synchronized CompletableFuture<Void> fetchFirst() {
-        if (firstFetch == null || firstFetch.isDone() && !isFresh(lastFetchMillis, System.currentTimeMillis())) {
+        if (firstFetch == null
+                || firstFetch.isDone() && Math.abs(System.currentTimeMillis() - lastFetchMillis) >= FRESH_MILLIS) {
             long waitMillis = firstFetch == null ? FIRST_WAIT_MILLIS : LATER_WAIT_MILLIS;
             lastFetchMillis = System.currentTimeMillis();
             firstFetch = CompletableFuture.runAsync(() -> DatabaseBranch.quietly(() -> {
@@ -72,15 +77,10 @@ final class BranchNames {
         try {
             Blocks.Name name = manager.client.blocks().takeName(database, manager.branchTimeout);
             latest = name.template();
-            distance.gatewayThreshold = name.overlap();
             return name;
         } catch (AssentException e) {
-            throw new SQLException("cannot begin a branch in " + database + ": " + e.getMessage(),
+            throw new SQLException("cannot name a branch in " + database + ": " + e.getMessage(),
                     manager.markIfTransient(e));
         }
-    }
-
-    private static boolean isFresh(long thenMillis, long nowMillis) {
-        return Math.abs(nowMillis - thenMillis) < FRESH_MILLIS;
     }
 }

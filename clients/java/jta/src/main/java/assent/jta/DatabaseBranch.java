@@ -36,19 +36,16 @@ final class DatabaseBranch {
     final Session session;
     /** Whether the server has reported changed rows, which saves asking it. */
     volatile boolean changedRows;
-    /** The gateway's name, or null while the branch needs none. */
+    /** The gateway's answer, which the branch gets only for its prepare. */
     volatile Blocks.Name supplied;
     private final ReentrantLock lock = new ReentrantLock();
     private volatile boolean usable = true;
     private volatile CompletableFuture<Void> background;
     private volatile Throwable backgroundError;
-    private final CompletableFuture<Void> approach = new CompletableFuture<>();
-    /** This is 0 until the prepare has succeeded. */
-    private volatile long prepareNanos;
     private boolean overlapped;
     private boolean madeReadOnly;
     private volatile boolean mayBePrepared;
-    private boolean prepared;
+    private volatile boolean prepared;
     private boolean released;
     /** A cancellation holds this branch's monitor while it waits for the server, so a separate lock guards `returned`. */
     private final Object returning = new Object();
@@ -56,13 +53,12 @@ final class DatabaseBranch {
 
     /** Takes a connection from the pool, and begins the branch. */
     DatabaseBranch(AssentTransaction transaction, AssentDataSource source) throws SQLException {
-        this.supplied = transaction.mayAvoidCluster() ? null : source.names.next();
         this.transaction = transaction;
         this.source = source;
         this.connection = source.pool.getConnection();
         try {
             // A pool that connects lazily chooses a replica by this setting, so it precedes every other use.
-            if (transaction.onePhase && transaction.isReadOnly() && !source.isReadOnly(connection)) {
+            if (transaction.readOnly && !source.isReadOnly(connection)) {
                 madeReadOnly = true;
                 connection.setReadOnly(true);
             }
@@ -71,9 +67,6 @@ final class DatabaseBranch {
                 return;
             }
             session = Session.of(transaction, source, connection);
-            if (supplied != null) {
-                session.setName(supplied);
-            }
             session.begin();
         } catch (SQLException | RuntimeException | Error e) {
             discard();
@@ -81,20 +74,14 @@ final class DatabaseBranch {
         }
     }
 
-    String name() {
-        return session.named.name();
+    Connection newHandle() {
+        return new Handle(source, this, connection).proxy;
     }
 
-    /** Asks the gateway for the statements of the prepare, unless the branch began with them. */
+    /** Asks the gateway for the statements of the prepare, and fails if the branch must not be prepared. */
     void obtainName() throws SQLException {
-        if (session.named == null) {
-            supplied = source.names.next();
-            run(() -> session.setName(supplied));
-        }
-    }
-
-    void beforePrepare() throws SQLException {
-        run(this::closeStatements);
+        supplied = source.names.next();
+        run(() -> session.setName(supplied));
     }
 
     /** Returns whether some work may last although the branch is rolled back. */
@@ -103,11 +90,7 @@ final class DatabaseBranch {
     }
 
     int isolationLevel() throws SQLException {
-        return transaction.isolation() == null ? connection.getTransactionIsolation() : transaction.isolation().level();
-    }
-
-    void watch() throws SQLException {
-        run(session::watch);
+        return transaction.isolation == null ? connection.getTransactionIsolation() : transaction.isolation.level();
     }
 
     void requireUsable() throws SQLException {
@@ -124,7 +107,7 @@ final class DatabaseBranch {
             session.running = statement;
             return call.run();
         } catch (SQLException e) {
-            session.sawError = true;
+            session.noteError(e);
             if (session.isUndoneBy(e)) {
                 usable = false;
                 transaction.markForRollback(e);
@@ -137,7 +120,7 @@ final class DatabaseBranch {
         }
     }
 
-    private void run(Action action) throws SQLException {
+    void run(Action action) throws SQLException {
         use(null, () -> {
             action.run();
             return null;
@@ -147,12 +130,12 @@ final class DatabaseBranch {
     /** A branch that has become unusable has already doomed its transaction. */
     void runIfUsable(Action action) throws SQLException {
         if (usable) {
-            run(action);
+            action.run();
         }
     }
 
     /** Closes a statement or a result set, unless the connection has already returned to its pool. */
-    void close(Call<?> call) throws SQLException {
+    void close(Action call) throws SQLException {
         lock.lock();
         try {
             if (!released) {
@@ -164,18 +147,20 @@ final class DatabaseBranch {
     }
 
     boolean hasWritten() throws SQLException {
-        return changedRows || use(null, () -> {
+        return use(null, () -> {
             closeStatements();
             return session.hasWritten();
         });
     }
 
-    /** Ends the work of a branch that will not be prepared. It keeps its locks until it commits or rolls back. */
-    void endWork() throws SQLException {
+    /** A branch that will not be prepared keeps its locks until it commits or rolls back. */
+    void endWork(boolean staysUnprepared) throws SQLException {
         run(() -> {
-            usable = false;
             closeStatements();
-            session.endWork();
+            if (staysUnprepared) {
+                usable = false;
+                session.endWork();
+            }
         });
     }
 
@@ -186,10 +171,11 @@ final class DatabaseBranch {
      * @throws SQLException if the outcome is unknown
      */
     SQLException commit() throws SQLException {
+        boolean hasCommitted = false;
         lock.lock();
         try {
             session.commit();
-            end(() -> { });
+            hasCommitted = true;
             return null;
         } catch (SQLException e) {
             if (!session.provesRollback(e)) {
@@ -197,11 +183,19 @@ final class DatabaseBranch {
             }
             return e;
         } finally {
-            if (!released) {
-                rollback();
-            }
             lock.unlock();
+            if (!hasCommitted) {
+                rollback();
+            } else if (session.hasCleanup() && source.names.isDistant()) {
+                transaction.manager.background.execute(this::release);
+            } else {
+                release();
+            }
         }
+    }
+
+    private void release() {
+        end(() -> { });
     }
 
     /** Begins the prepare on another thread. The future gets an error that proves that the branch cannot commit. */
@@ -212,7 +206,6 @@ final class DatabaseBranch {
                 prepare();
             } catch (SQLException | RuntimeException | Error e) {
                 backgroundError = e;
-                approach.complete(null);
                 if (e instanceof SQLException error && session.isRejection(error)) {
                     rejection.complete(error);
                 }
@@ -221,23 +214,12 @@ final class DatabaseBranch {
     }
 
     void prepare() throws SQLException {
-        long start = System.nanoTime();
         run(() -> {
             usable = false;
             mayBePrepared = true;
-            if (overlapped) {
-                session.approach();
-                approach.complete(null);
-            }
             session.prepare(overlapped);
             prepared = true;
         });
-        prepareNanos = System.nanoTime() - start;
-    }
-
-    /** Waits until an overlapped prepare leaves, so that the participant need not poll for it meanwhile. */
-    void awaitApproach() {
-        approach.completeOnTimeout(null, Distance.PATIENCE_NANOS, TimeUnit.NANOSECONDS).join();
     }
 
     /** Returns whether its rollback may have to wait for the gateway, or for the session's rest. */
@@ -254,15 +236,15 @@ final class DatabaseBranch {
     }
 
     boolean isPreparingInBackground() {
-        return background != null && prepareNanos == 0 && backgroundError == null;
+        return background != null && !prepared && backgroundError == null;
     }
 
     /** Returns this branch's entry in a report, or null. A connection that is released may be another's already. */
     synchronized Reports.Session describe() {
-        long mark = released ? 0 : session.mark;
+        long mark = released || prepared ? 0 : session.mark;
         boolean isPooled = session instanceof PostgresqlSession && mark != 0;
-        long number = released || isPooled ? 0 : Drivers.numberOf(connection);
-        String name = released && prepareNanos == 0 ? null : session.branchName();
+        long number = released || prepared || isPooled ? 0 : Drivers.numberOf(connection);
+        String name = released && !prepared ? null : session.reportedName();
         return number <= 0 && mark == 0 && name == null ? null : new Reports.Session(source.database, number, name, mark);
     }
 
@@ -338,7 +320,7 @@ final class DatabaseBranch {
      */
     void handOver() {
         if (background == null) {
-            end(() -> { });
+            release();
             return;
         }
         Future<?> watchdog = transaction.manager.schedule(this::abortUnlessReleased, transaction.manager.branchTimeout);
@@ -367,9 +349,6 @@ final class DatabaseBranch {
         if (background != null) {
             long patienceMillis = 2 * transaction.manager.branchTimeout.toMillis();
             background.copy().completeOnTimeout(null, patienceMillis, TimeUnit.MILLISECONDS).join();
-        }
-        if (overlapped) {
-            source.distance.noteAbort(isPreparingInBackground() ? Long.MAX_VALUE : prepareNanos);
         }
         if (rollsBack && needsOutcome()) {
             rollback();
@@ -485,15 +464,21 @@ final class DatabaseBranch {
     private void discard() {
         quietly(() -> connection.abort(Runnable::run));
         // A pool evicts a connection only after it has seen a call on it fail.
-        quietly(() -> Session.query(connection, "SELECT 1"));
+        quietly(() -> Session.query(connection, "SELECT 1", 1));
         quietly(this::close);
     }
 
     private void closeStatements() throws SQLException {
         for (Statement statement : statements) {
-            statement.close();
+            closeStatement(statement);
         }
-        statements.clear();
+    }
+
+    void closeStatement(Statement statement) throws SQLException {
+        statements.remove(statement);
+        try (statement) {
+            session.locks.finish(statement);
+        }
     }
 
     static void quietly(Action action) {

@@ -10,20 +10,22 @@ import java.lang.System.Logger.Level;
 import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.stream.Stream;
 
 /**
  * The databases of one transaction. At the commit, each becomes a writer or a reader. A reader is checked before the
  * decision and ended after it, so it keeps its locks, and sends a pending NOTIFY only if the writers have committed.
- * Its commit cannot fail to serialize, because PostgreSQL reports that to a reader in the statement that reads.
+ * Its commit cannot fail to serialize, because PostgreSQL reports that to a reader in the statement that reads. In two
+ * phases, a branch that has only locked counts as a writer, so that its locks outlast the application.
  */
 final class DatabaseBranches {
     final List<DatabaseBranch> all = new CopyOnWriteArrayList<>();
     final List<DatabaseBranch> writers = new ArrayList<>();
     private final List<DatabaseBranch> readers = new ArrayList<>();
     private final CopyOnWriteArrayList<DatabaseBranch> entered = new CopyOnWriteArrayList<>();
+    private final CopyOnWriteArrayList<DatabaseBranch> used = new CopyOnWriteArrayList<>();
     private final CompletableFuture<SQLException> rejection = new CompletableFuture<>();
     private final AssentTransaction transaction;
 
@@ -31,31 +33,46 @@ final class DatabaseBranches {
         this.transaction = transaction;
     }
 
-    /** The databases commit in the reverse order of their first calls of this method. */
-    void enter(DatabaseBranch branch) {
-        entered.addIfAbsent(branch);
+    /** The databases commit in the reverse order of their entries. Those that were only used commit first. */
+    void note(DatabaseBranch branch, boolean enters) {
+        (enters ? entered : used).addIfAbsent(branch);
     }
 
-    /** If one writer can commit by itself and all other branches have only read, the last one need not be asked. */
-    void separateReaders(boolean allowsOneWriter) throws SQLException {
+    boolean hasEntered() {
+        return !entered.isEmpty();
+    }
+
+    /** Returns whether the commit needs two phases. It asks a server about writes only if the answer matters. */
+    boolean chooseWriters() throws SQLException {
+        int directMax = !transaction.hasOnlyDatabases() ? -1 : transaction.manager.onePhase ? 1 : 0;
+        long count = all.stream().filter(branch -> branch.changedRows).count();
         for (DatabaseBranch branch : all) {
-            boolean decides = allowsOneWriter && readers.size() == all.size() - 1;
-            if (decides || !transaction.looksForReaders(0) || branch.hasWritten()) {
+            boolean needsNoAnswer = count > directMax ? transaction.chosenId != null || entered.contains(branch)
+                    : count < directMax && branch == all.getLast();
+            if (branch.changedRows || needsNoAnswer || branch.hasWritten()) {
+                count += branch.changedRows ? 0 : 1;
                 writers.add(branch);
-            } else {
-                branch.endWork();
-                readers.add(branch);
             }
         }
+        boolean isDirect = count <= directMax;
+        for (DatabaseBranch branch : all) {
+            if (!isDirect && entered.contains(branch) && !writers.contains(branch)) {
+                writers.add(branch);
+            } else if (!writers.contains(branch)) {
+                readers.add(branch);
+            }
+            branch.endWork(isDirect || readers.contains(branch));
+        }
+        return !isDirect;
     }
 
-    /** Names the writers, and fails if the gateway says that they or the operations cannot commit. */
+    /** Names the writers, and fails if they would lose a lock, or if the gateway says that the commit is impossible. */
     void preflight(Operations operations) throws SQLException {
         for (DatabaseBranch branch : writers) {
             branch.obtainName();
         }
         transaction.manager.client.blocks().preflight(operations,
-                all.stream().map(branch -> branch.supplied).filter(Objects::nonNull).toList());
+                writers.stream().map(branch -> branch.supplied).toList());
     }
 
     /**
@@ -64,10 +81,7 @@ final class DatabaseBranches {
      */
     void prepareWriters(boolean mayOverlap) throws SQLException {
         for (DatabaseBranch branch : writers) {
-            branch.beforePrepare();
-        }
-        for (DatabaseBranch branch : writers) {
-            if (isPreparing() && branch.source.distance.isDistant()) {
+            if (isPreparing() && branch.source.names.isDistant()) {
                 branch.prepareInBackground(mayOverlap, rejection);
             }
         }
@@ -76,7 +90,6 @@ final class DatabaseBranches {
                 branch.prepare();
             }
         }
-        writers.stream().filter(DatabaseBranch::isOverlapped).forEach(DatabaseBranch::awaitApproach);
         for (DatabaseBranch branch : writers) {
             Throwable error = isPreparing() && !branch.isNear() && !branch.isOverlapped() ? branch.awaitPrepare() : null;
             if (error != null) {
@@ -102,15 +115,15 @@ final class DatabaseBranches {
         if (!hasOperations && writers.isEmpty()) {
             return true;
         }
-        all.forEach(this::enter);
-        List<DatabaseBranch> listed = entered.stream().filter(writers::contains).toList();
-        listed.forEach(branch -> operations.branch(branch.name()));
+        List<DatabaseBranch> listed =
+                Stream.of(entered, used, all).flatMap(List::stream).distinct().filter(writers::contains).toList();
+        listed.forEach(branch -> operations.branch(branch.session.name));
         if (!hasOperations && generatedId && !operations.hasChosenCombining() && manager.combines
                 && writers.stream().allMatch(DatabaseBranch::isNear)) {
             operations.combine(true);
         }
-        // A reader's locks protect the writers that were entered after it, until those have applied the commit.
-        if (!manager.waitsForDatabases && entered.stream().limit(writers.size()).noneMatch(readers::contains)) {
+        // At SERIALIZABLE, even a plain read has locks, which must last until the writers have applied the commit.
+        if (!manager.waitsForDatabases && readers.isEmpty()) {
             operations.noWait();
         }
         writers.forEach(DatabaseBranch::handOver);
@@ -149,6 +162,8 @@ final class DatabaseBranches {
 
     /** Ends the writers after an abort, and returns its cause. A failed prepare explains it better than Assent does. */
     Throwable afterAbort(AssentException abort) {
+        transaction.lessons.awaitsPrepares |=
+                abort.reason().equals("SQL_FAILED") && writers.stream().anyMatch(DatabaseBranch::isOverlapped);
         Throwable cause = abort;
         for (DatabaseBranch branch : writers) {
             Throwable error = branch.afterAbort(abort instanceof AbortedException || !abort.isRepeated());

@@ -5,18 +5,13 @@ import java.lang.System.Logger.Level;
 import java.lang.reflect.Field;
 import java.lang.reflect.InvocationTargetException;
 import java.net.Socket;
-import java.security.SecureRandom;
 import java.sql.Connection;
 import java.sql.DriverManager;
-import java.sql.ResultSet;
 import java.sql.SQLException;
-import java.sql.Statement;
-import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Properties;
 import java.util.Set;
-import java.util.WeakHashMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 
@@ -25,17 +20,6 @@ import java.util.stream.Stream;
  * are optional, so it makes them by reflection. None of them waits for a running statement.
  */
 final class Drivers {
-    /** The random number that proves which session belongs to a connection. */
-    static final class Mark {
-        final long value = MARK_MIN + RANDOM.nextLong(MARK_MIN);
-        final long session;
-        volatile boolean isTaken;
-
-        Mark(long session) {
-            this.session = session;
-        }
-    }
-
     private record Kind(Class<?> type, String numberGetter) {
     }
 
@@ -46,14 +30,7 @@ final class Drivers {
     private static final List<Kind> KINDS = Stream.of(find("org.postgresql.PGConnection", "getBackendPID"),
             find(MARIADB, "getThreadId"), find("com.mysql.cj.jdbc.JdbcConnection", "getId"))
             .flatMap(found -> found).toList();
-    private static final long MARK_MIN = 1L << 52;
-    /** A pooler announces a random number of 31 or 32 bits in place of a process id. */
-    private static final long PID_MAX = 1L << 22;
-    private static final SecureRandom RANDOM = new SecureRandom();
-    private static final Map<Object, Mark> MARKS = Collections.synchronizedMap(new WeakHashMap<>());
     private static final Set<String> WARNINGS = ConcurrentHashMap.newKeySet();
-    private static final Set<String> ASKED = ConcurrentHashMap.newKeySet();
-    private static volatile boolean hasSeenPooler;
 
     private Drivers() {
     }
@@ -96,51 +73,6 @@ final class Drivers {
     static long numberOf(Connection connection) {
         Physical physical = physicalOf(connection);
         return physical == null ? 0 : physical.number;
-    }
-
-    /** Returns the connection's mark, which is new after a reconnection. It warns and returns null if it cannot. */
-    static Mark markOf(Connection connection) throws SQLException {
-        Physical physical = physicalOf(connection);
-        if (physical == null) {
-            warnOnce(describe(connection), "cannot identify a session, so it cannot end its deadlocks", null);
-            return null;
-        }
-        return MARKS.compute(physical.connection,
-                (key, known) -> known != null && known.session == physical.number ? known : new Mark(physical.number));
-    }
-
-    /** A pooler's random number can look like a process id, so each database's server is asked once. */
-    private static boolean isPoolerId(String database, Connection connection, long id) throws SQLException {
-        boolean isForeign = id <= 0 || id > PID_MAX;
-        if (isForeign || ASKED.contains(database)) {
-            return isForeign;
-        }
-        try (Statement statement = connection.createStatement();
-                ResultSet rows = statement.executeQuery(Rules.IS_OWN_PROCESS.formatted(id))) {
-            isForeign = !rows.next();
-        }
-        if (!connection.getAutoCommit()) {
-            connection.rollback();
-        }
-        ASKED.add(database);
-        return isForeign;
-    }
-
-    /**
-     * Returns the mark of a connection to PostgreSQL, or 0 if it is direct. No statement of the manager precedes the
-     * application's, so the mark stays on the connection. A pooler restores it in each session that it lends to that.
-     */
-    static long markBehindPooler(String database, Connection connection) throws SQLException {
-        Mark mark = markOf(connection);
-        if (mark != null && !hasSeenPooler && isPoolerId(database, connection, mark.session)) {
-            hasSeenPooler = true;
-        }
-        if (mark == null || !hasSeenPooler) {
-            return 0;
-        }
-        // The driver sends nothing if the name is unchanged.
-        connection.setClientInfo("ApplicationName", Rules.SHOW_MARK.formatted(mark.value).split("'")[1]);
-        return mark.value;
     }
 
     /** Opens another connection to MariaDB or MySQL, because the pool may have no free one. */
@@ -200,15 +132,6 @@ final class Drivers {
                     && "off".equals(parameters.get("standard_conforming_strings"));
         } catch (ReflectiveOperationException | RuntimeException e) {
             return false; // A string with several statements is also watched, so an early end is still reported.
-        }
-    }
-
-    /** Returns whether PostgreSQL's error has arisen inside a function, such as a trigger. */
-    static boolean hasContext(SQLException error) {
-        try {
-            return call(call(error, "getServerErrorMessage"), "getWhere") != null;
-        } catch (ReflectiveOperationException | RuntimeException e) {
-            return false;
         }
     }
 

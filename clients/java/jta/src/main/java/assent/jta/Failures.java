@@ -15,6 +15,7 @@ import java.util.stream.Stream;
 
 /** Decides whether a transaction that was rolled back may succeed if it runs again. */
 final class Failures {
+    static final String LOCK_NOT_KEPT = "LOCK_NOT_KEPT";
     private static final int CAUSES_MAX = 20;
 
     /** The manager has found that another attempt can succeed, although the cause does not say so. */

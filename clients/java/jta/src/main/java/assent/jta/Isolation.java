@@ -3,7 +3,7 @@ package assent.jta;
 import java.sql.Connection;
 
 /** An isolation level of JDBC, and a statement that sets it without leaving a setting in a pooled session. */
-record Isolation(int level, String statement) {
+record Isolation(int level, String name) {
     static Isolation of(int level) {
         String name = switch (level) {
             case Connection.TRANSACTION_READ_UNCOMMITTED -> "READ UNCOMMITTED";
@@ -12,6 +12,10 @@ record Isolation(int level, String statement) {
             case Connection.TRANSACTION_SERIALIZABLE -> "SERIALIZABLE";
             default -> throw new IllegalArgumentException(level + " is not an isolation level");
         };
-        return new Isolation(level, "SET TRANSACTION ISOLATION LEVEL " + name);
+        return new Isolation(level, name);
+    }
+
+    String statement() {
+        return "SET TRANSACTION ISOLATION LEVEL " + name;
     }
 }

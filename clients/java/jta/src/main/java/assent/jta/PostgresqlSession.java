@@ -8,9 +8,10 @@ import java.util.UUID;
 
 /** A branch's commands in PostgreSQL, which needs the branch's name only for the prepare. */
 final class PostgresqlSession extends Session {
-    private static final String ENDED = "the application has ended the transaction of this Assent branch";
     private static final String MARKER = "current_setting('assent.branch', true)";
     private static final int PING_SECONDS = 10;
+    /** A pooler announces a random number of 31 or 32 bits in place of a process id. */
+    private static final long PID_MAX = 1L << 22;
 
     /** This is null until the branch is watched. */
     private String marker;
@@ -30,16 +31,39 @@ final class PostgresqlSession extends Session {
             throw new SQLException("the connection to " + source.database + " is broken or already in a transaction",
                     e.getSQLState(), e);
         }
-        mark = Drivers.markBehindPooler(source.database, connection);
+        mark = isBehindPooler() ? newMark() : 0;
         connection.setAutoCommit(false); // The driver sends BEGIN together with the first statement.
-        if (transaction.isolation() != null) {
-            execute(transaction.isolation().statement());
+        String settings = (transaction.isolation == null ? "" : transaction.isolation.statement() + "; ")
+                + (mark == 0 ? "" : Rules.SHOW_MARK.formatted(mark));
+        if (!settings.isEmpty()) {
+            execute(settings);
         }
+    }
+
+    /** A pooler's random number can look like a process id, so each data source's server is asked once. */
+    private boolean isBehindPooler() throws SQLException {
+        long id = Drivers.numberOf(connection);
+        if (id < 0 || id > PID_MAX) {
+            source.hasPooler = true;
+        } else if (id == 0) {
+            Drivers.warnOnce(driver, "cannot identify a session, so it cannot end its deadlocks", null);
+        } else if (source.hasPooler == null) {
+            source.hasPooler = query(connection, Rules.IS_OWN_PROCESS.formatted(id), 1).isEmpty();
+            if (!connection.getAutoCommit()) {
+                connection.rollback();
+            }
+        }
+        return Boolean.TRUE.equals(source.hasPooler);
+    }
+
+    @Override
+    boolean hasEscapes(String sql) {
+        return sql.contains("\\'") && Drivers.hasEscapes(connection);
     }
 
     @Override
     boolean wouldEndWith(String sql) {
-        return TransactionControl.inPostgresql(sql, sql.contains("\\'") && Drivers.hasEscapes(connection));
+        return TransactionControl.inPostgresql(sql, hasEscapes(sql));
     }
 
     /** Makes it possible to find out later whether the application has ended the transaction. */
@@ -67,7 +91,7 @@ final class PostgresqlSession extends Session {
         if (marker != null) {
             executeIfIntact("");
         }
-        return query(connection, Rules.HAS_ONLY_READ).isEmpty();
+        return query(connection, Rules.HAS_ONLY_READ, 1).isEmpty();
     }
 
     @Override
@@ -99,7 +123,7 @@ final class PostgresqlSession extends Session {
 
     @Override
     void prepare(boolean overlapped) throws SQLException {
-        executeIfIntact(String.join("; ", template.prepare(named.name(), transaction.id(), overlapped)));
+        executeIfIntact(String.join("; ", template.prepare(name, transaction.finalId, overlapped)));
     }
 
     /**
@@ -108,17 +132,19 @@ final class PostgresqlSession extends Session {
      * those cases, and the server then skips the command, which may be empty.
      */
     private void executeIfIntact(String end) throws SQLException {
+        String ended = "the application has ended the branch " + marker; // The error quotes it, in any language.
         String check = sawError ? "SELECT 1; " : "";
         if (marker != null) {
-            check = "SELECT CAST(CASE " + MARKER + " WHEN '" + marker + "' THEN '0' ELSE '" + ENDED + "' END AS int); ";
+            check = "SELECT CAST(CASE " + MARKER + " WHEN '" + marker + "' THEN '0' ELSE '" + ended + "' END AS int); ";
         }
         endSent = !end.isEmpty();
         try {
             execute(check + end);
         } catch (SQLException e) {
-            outlastsRollback = state(e).equals("22P02") && marker != null && !Drivers.hasContext(e);
-            endSent &= !outlastsRollback && !state(e).equals("25P02");
-            throw !outlastsRollback ? e
+            boolean hasEnded = state(e).equals("22P02") && e.getMessage().contains(ended);
+            outlastsRollback |= hasEnded;
+            endSent &= !hasEnded && !state(e).equals("25P02");
+            throw !hasEnded ? e
                     : new SQLException("the application ran COMMIT, ROLLBACK or RESET ALL in " + source.database,
                             "2D000");
         }
@@ -126,20 +152,23 @@ final class PostgresqlSession extends Session {
 
     @Override
     void rollback() throws SQLException {
+        if (marker != null && !endSent) {
+            DatabaseBranch.quietly(() -> executeIfIntact("")); // After a ROLLBACK, later work may have committed.
+        }
         connection.rollback();
         connection.setAutoCommit(true);
         // PREPARE TRANSACTION also makes the first value visible, even if its response was lost.
         outlastsRollback |=
-                marker != null && !endSent && query(connection, "SELECT " + MARKER).contains("committed " + marker);
+                marker != null && !endSent && query(connection, "SELECT " + MARKER, 1).contains("committed " + marker);
     }
 
     /** After SET LOCAL ROLE, the branch belongs to that role, and only that role can finish it. */
     @Override
     void rollbackPrepared(Connection through) throws SQLException {
-        if (query(through, Rules.IS_PREPARED.formatted(named.name())).isEmpty()) {
+        if (query(through, Rules.IS_PREPARED.formatted(name), 1).isEmpty()) {
             return;
         }
-        String rollback = "ROLLBACK PREPARED '" + named.name() + "'";
+        String rollback = "ROLLBACK PREPARED '" + name + "'";
         try (Statement statement = through.createStatement()) {
             try {
                 statement.execute(rollback);
@@ -147,9 +176,9 @@ final class PostgresqlSession extends Session {
                 if (!state(e).equals("42501")) {
                     throw e;
                 }
-                String role = query(through, "SELECT quote_literal(current_setting('role'))").get(0);
+                String role = query(through, "SELECT quote_literal(current_setting('role'))", 1).get(0);
                 statement.execute("SELECT set_config('role', owner, false) FROM pg_prepared_xacts WHERE gid = '"
-                        + named.name() + "'");
+                        + name + "'");
                 try {
                     statement.execute(rollback);
                 } finally {

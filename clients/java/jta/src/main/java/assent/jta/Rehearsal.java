@@ -40,7 +40,7 @@ final class Rehearsal {
     <T> T run(String id, Callable<T> work) throws Exception {
         if (isRunning) {
             throw new NotSupportedException("the thread already has a transaction; suspend it first");
-        } else if (usedIds.contains(Retries.checked(id))) {
+        } else if (usedIds.contains(ChosenId.checked(id))) {
             throw new AlreadyCommittedException(id);
         }
         lastId = null;
@@ -55,7 +55,7 @@ final class Rehearsal {
                 checkUsable();
             }
             usedIds.add(id);
-            test.noteId(id);
+            test.chosenId = id;
             return result;
         } catch (Exception | Error e) {
             if (savepoint == null) {

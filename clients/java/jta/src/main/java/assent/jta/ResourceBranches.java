@@ -38,7 +38,7 @@ final class ResourceBranches {
         return branches.isEmpty();
     }
 
-    /** With the one-phase setting, a resource joins its resource manager's branch if it can. Many drivers cannot. */
+    /** A resource joins its resource manager's branch if it can. Many drivers cannot. */
     synchronized void enlist(XAResource resource, Duration timeout) throws SystemException, XAException {
         Optional<ResourceBranch> open = find(resource);
         if (open.isPresent()) {
@@ -49,7 +49,7 @@ final class ResourceBranches {
                 .orElseThrow(() -> new SystemException("it matches no reachable resource manager that is registered"
                         + " with XaRecovery; for a database, use AssentTransactionManager.dataSource"));
         for (ResourceBranch branch : branches) {
-            ResourceBranch member = manager.onePhase && branch.name.equals(name) ? branch.join(resource) : null;
+            ResourceBranch member = branch.name.equals(name) ? branch.join(resource) : null;
             if (member != null) {
                 joined.add(member);
                 return;

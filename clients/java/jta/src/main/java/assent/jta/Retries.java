@@ -1,9 +1,7 @@
 package assent.jta;
 
 import assent.client.AssentException;
-import assent.client.Blocks;
 import assent.client.MixedException;
-import assent.client.RefusedException;
 import jakarta.transaction.HeuristicMixedException;
 import jakarta.transaction.RollbackException;
 import jakarta.transaction.Status;
@@ -23,6 +21,14 @@ final class Retries {
     private static final long SAVED_MAX = 1000 * RETRY_COST;
     private static final long DEBT_MAX = 1000 * MILLI;
 
+    /** What the attempts of one call have learned. */
+    static final class Lessons {
+        /** A retried transaction keeps the age of its first attempt, and so wins a deadlock in the end. */
+        final long firstBeganNanos = System.nanoTime();
+        volatile boolean keepsLocks;
+        volatile boolean awaitsPrepares;
+    }
+
     private final AssentTransactionManager manager;
     private long spentUntilNanos = System.nanoTime();
 
@@ -33,20 +39,15 @@ final class Retries {
     /** The id is null unless the caller has chosen one. */
     <T> T run(String id, Callable<T> work) throws Exception {
         Long deadlineNanos = null;
-        long firstBeganNanos = System.nanoTime();
+        Lessons lessons = new Lessons();
         for (long spreadNanos = PAUSE_FIRST;; spreadNanos = Math.min(2 * spreadNanos, PAUSE_MAX)) {
-            AssentTransaction transaction = null;
+            AssentTransaction transaction = manager.begin(lessons);
             try {
-                String free = id == null ? null : lookUp(checked(id));
-                manager.begin();
-                transaction = manager.current();
-                transaction.beginAttempt(free, firstBeganNanos);
-                T result = attempt(transaction, work);
+                T result = attempt(transaction, id, work);
                 earn();
                 return result;
             } catch (Exception e) {
-                boolean isUndone = transaction == null
-                        || transaction.getStatus() == Status.STATUS_ROLLEDBACK && !transaction.hasTimedOut();
+                boolean isUndone = transaction.getStatus() == Status.STATUS_ROLLEDBACK && !transaction.hasTimedOut();
                 if (!isUndone || !Failures.isTransient(e)) {
                     throw e;
                 }
@@ -63,57 +64,26 @@ final class Retries {
         }
     }
 
-    static String checked(String id) {
-        if (Rules.ATTEMPT_SUFFIX.matcher(id).find()) {
-            throw new IllegalArgumentException(
-                    "the suffix of the id " + id + " is reserved for later attempts; pass the id without it");
+    /** Throws if the lookup has shown that the work need not run. An id of other databases depends on its operations. */
+    private static void requireFree(ChosenId id, AssentTransaction transaction)
+            throws RollbackException, HeuristicMixedException {
+        if (id.obstacleFor(transaction) instanceof AlreadyCommittedException committed) {
+            throw committed;
+        } else if (id.failure() instanceof MixedException) {
+            throw AssentTransaction.failure(HeuristicMixedException::new, AssentTransaction.EARLIER_MIXED, id.failure());
+        } else if (id.failure() != null) {
+            throw AssentTransaction.failure(RollbackException::new, "cannot use the id", id.failure());
         }
-        return id;
-    }
-
-    /** Returns the first id of the sequence that has no outcome. */
-    static String freeId(AssentTransactionManager manager, String id) throws AlreadyCommittedException {
-        Blocks.Attempt attempt = manager.client.blocks().follow(id, manager.branchTimeout);
-        if (attempt.hasCommitted()) {
-            throw new AlreadyCommittedException(attempt.id());
-        }
-        return attempt.id();
-    }
-
-    private String lookUp(String id) throws RollbackException, HeuristicMixedException {
-        try {
-            return freeId(manager, id);
-        } catch (MixedException e) {
-            throw mixed(id, e);
-        } catch (AssentException e) {
-            throw AssentTransaction.failure(RollbackException::new, "cannot look up the id " + id, e);
-        }
-    }
-
-    /** Returns the exception for an attempt whose commit request has found its id decided by another call. */
-    private static Exception explainReuse(String id, RefusedException refusal, RollbackException rollback) {
-        return switch (refusal.otherOutcome().orElse("")) {
-            case "committed" -> new AlreadyCommittedException(id);
-            case "aborted" -> rollback;
-            case "mixed" -> mixed(id, refusal);
-            default -> AssentTransaction.failure(SystemException::new,
-                    "another call has used the id " + id + ", and its outcome is unknown", refusal);
-        };
-    }
-
-    private static HeuristicMixedException mixed(String id, AssentException cause) {
-        return AssentTransaction.failure(HeuristicMixedException::new,
-                "a part of an earlier transaction with the id " + id + " may not have committed", cause);
     }
 
     /**
      * Looks up the id, because the work may have failed after it has seen the writes of another call with that id. If the
      * lookup fails, the work's exception is still true of this call.
      */
-    private void refuseIfCommitted(String id, Throwable failure)
+    private void refuseIfCommitted(AssentTransaction transaction, Throwable failure)
             throws AlreadyCommittedException, HeuristicMixedException {
         try {
-            lookUp(Rules.ATTEMPT_SUFFIX.matcher(id).replaceFirst(""));
+            requireFree(ChosenId.lookUp(manager, transaction.chosenId), transaction);
         } catch (AlreadyCommittedException | HeuristicMixedException decided) {
             decided.addSuppressed(failure);
             throw decided;
@@ -128,9 +98,15 @@ final class Retries {
                 && !Failures.isTransient(failure);
     }
 
-    private <T> T attempt(AssentTransaction transaction, Callable<T> work) throws Exception {
+    private <T> T attempt(AssentTransaction transaction, String id, Callable<T> work) throws Exception {
         T result;
+        boolean hasRun = false;
         try {
+            if (id != null) {
+                transaction.setId(id);
+                requireFree(transaction.lookup, transaction);
+            }
+            hasRun = true;
             result = work.call();
         } catch (Exception | Error e) {
             try {
@@ -140,21 +116,15 @@ final class Retries {
             } catch (SystemException incomplete) {
                 throw AssentTransaction.failure(HeuristicMixedException::new, incomplete.getMessage(), e);
             }
-            String id = transaction.chosenId();
-            if (id != null && transaction.getStatus() == Status.STATUS_ROLLEDBACK && isOwnAndFinal(e)) {
-                refuseIfCommitted(id, e);
+            if (hasRun && transaction.chosenId != null && transaction.getStatus() == Status.STATUS_ROLLEDBACK
+                    && isOwnAndFinal(e)) {
+                refuseIfCommitted(transaction, e);
             }
             throw e;
         }
         try {
             transaction.commit();
         } catch (RollbackException e) {
-            if (e.getCause() instanceof RefusedException refusal && refusal.reason().equals("ID_REUSED")
-                    && transaction.id() != null) {
-                throw explainReuse(transaction.id(), refusal, e);
-            } else if (e.getCause() instanceof MixedException earlier) {
-                throw mixed(transaction.chosenId(), earlier);
-            }
             throw e.getCause() instanceof AlreadyCommittedException committed ? committed : e;
         }
         return result;

@@ -5,6 +5,38 @@ import java.util.regex.Pattern;
 
 /** Code generated from clients/rules/rules.ini. DO NOT EDIT. */
 final class Rules {
+    /** For each state of a block, the states that can follow it. The last four are the answers. */
+    static final java.util.Map<String, Set<String>> BLOCK_STATES = java.util.Map.of(
+            "open", Set.of("ending", "failed", "mixed"),
+            "ending", Set.of("preparing", "requested", "committed", "failed", "mixed"),
+            "preparing", Set.of("requested", "failed", "mixed"),
+            "requested", Set.of("committed", "failed", "mixed", "unknown"),
+            "committed", Set.of("mixed"),
+            "failed", Set.of("mixed"),
+            "mixed", Set.of(),
+            "unknown", Set.of("committed", "failed", "mixed"));
+
+    /** A statement that starts like this does not enter its database, unless it matches the rule for locking words. */
+    static final Pattern READING_START = Pattern.compile(
+            "(?i)^[\\s(]*((--[^\\n]*\\n|#[^\\n]*\\n|/\\*[^*]*\\*+([^*/][^*]*\\*+)*/)[\\s(]*)*(SELECT|W"
+            + "ITH|VALUES|TABLE|SHOW|SET|RESET|USE|SAVEPOINT|RELEASE|ROLLBACK|NOTIFY|LISTEN|DEC"
+            + "LARE|FETCH|CLOSE)\\b");
+
+    /** A statement with a locking clause, a function that is named after a lock, or an inner write enters its database. */
+    static final Pattern LOCKING_WORDS = Pattern.compile(
+            "(?i)\\bFOR\\s+(NO\\s+KEY\\s+|KEY\\s+)?(UPDATE|SHARE)\\b|\\bLOCK\\s+IN\\s+SHARE\\s+MODE\\b|("
+            + "\\b|_)lock\\w{0,40}\\s*\\(|[();]\\s*(INSERT|REPLACE|UPDATE|DELETE|MERGE|LOCK|CALL|DO)"
+            + "\\s");
+
+    /** The last group is the name of the savepoint, without its quotes. */
+    static final Pattern SET_SAVEPOINT = Pattern.compile(
+            "(?i)(^|;|\\*/|\\n)[ \\t]*SAVEPOINT\\s+[\\x22\\x60]?([^\\s;\\x22\\x60]+)");
+
+    /** The last group is the name of the savepoint to which the statement rolls back, without its quotes. */
+    static final Pattern UNDO_SAVEPOINT = Pattern.compile(
+            "(?i)(^|;|\\*/|\\n)[ \\t]*ROLLBACK\\s+((WORK|TRANSACTION)\\s+)?TO\\s+(SAVEPOINT\\s+)?[\\x"
+            + "22\\x60]?([^\\s;\\x22\\x60]+)");
+
     /** The gateway gives this suffix to the later attempts of an id, so an application's own id must not have it. */
     static final Pattern ATTEMPT_SUFFIX = Pattern.compile(
             "(?i)~attempt-[0-9]+$");
@@ -74,6 +106,45 @@ final class Rules {
     /** The user lock proves that a session is this block's, also after a restart or a failover of the server. */
     static final String TAKE_MARK =
             "DO GET_LOCK('assent-block-%s', 0)";
+
+    /** A session with a user lock loses deadlocks of metadata locks, so the mark ends with the branch. */
+    static final String RELEASE_MARK =
+            "DO RELEASE_LOCK('assent-block-%s')";
+
+    /** Below SERIALIZABLE, MariaDB frees the locks of such a statement when it prepares the branch. */
+    static final Pattern SHARED_READ = Pattern.compile(
+            "(?i)\\bLOCK\\s+IN\\s+SHARE\\s+MODE\\b");
+
+    /** At REPEATABLE READ, such a statement also locks gaps unless it names its rows, and MariaDB's prepare frees those. */
+    static final Pattern EXCLUSIVE_READ = Pattern.compile(
+            "(?i)\\bFOR\\s+UPDATE\\b");
+
+    /** An exclusive read with these words does not rely on its gaps. */
+    static final Pattern SKIPPING_READ = Pattern.compile(
+            "(?i)\\bSKIP\\s+LOCKED\\b");
+
+    /** An exclusive read with these words locks gaps, as does one that finds no row. */
+    static final Pattern RANGE_READ = Pattern.compile(
+            "(?i)\\b(COUNT|SUM|MIN|MAX|AVG|EXISTS)\\s*\\(|\\b(BETWEEN|LIKE)\\b|\\bWHERE[\\s(]+[\\w.\\x"
+            + "22\\x60]+\\s*[<>]");
+
+    /** An exclusive read without these words locks gaps if it finds several rows. */
+    static final Pattern LISTING_READ = Pattern.compile(
+            "(?i)\\bIN\\s*\\(|\\bOR\\b");
+
+    /** Its first column is the session's level in MariaDB. MySQL skips the comment, and keeps its locks at every level. */
+    static final String SESSION_ISOLATION =
+            "SELECT /*M! @@tx_isolation, */ 'SERIALIZABLE'";
+
+    /** It precedes XA START in an attempt that follows a refusal for a lock that the prepare would free. */
+    static final String KEEP_LOCKS =
+            "SET TRANSACTION ISOLATION LEVEL SERIALIZABLE";
+
+    /** It is the message of the reason LOCK_NOT_KEPT, and takes the database. */
+    static final String LOCK_ADVICE =
+            "%s: MariaDB would free this block's lock on a shared row, a missing row or a range before the "
+            + "commit; use the retry function, which repeats the block at SERIALIZABLE, or lock an existing row by "
+            + "its key with FOR UPDATE";
 
     /** It takes QUERY or CONNECTION, and a mark. It fails unless a session of this server holds that mark. */
     static final String KILL_MARKED =

@@ -1,8 +1,8 @@
 package assent.jta;
 
 import assent.client.Blocks;
-import assent.client.Branch;
 import assent.client.Template;
+import java.security.SecureRandom;
 import java.sql.Connection;
 import java.sql.ResultSet;
 import java.sql.SQLException;
@@ -12,11 +12,14 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * The commands with which a branch begins and ends in its server. This class uses only JDBC's own transactions, so it
- * can commit any database in one phase. Its subclasses can also prepare. The branch's lock guards every command.
+ * A kind of server's six operations on a branch: begin, hasWritten, prepare, commit, rollback and cancel. This class uses
+ * only JDBC's own transactions, so it can commit any database in one phase. Its subclasses can also prepare. The
+ * branch's lock guards every command.
  */
 class Session {
-    private static final int ER_LOCK_DEADLOCK = 1213;
+    static final int ER_LOCK_DEADLOCK = 1213;
+    private static final long MARK_MIN = 1L << 52;
+    private static final SecureRandom RANDOM = new SecureRandom();
 
     final AssentTransaction transaction;
     final AssentDataSource source;
@@ -26,8 +29,9 @@ class Session {
     volatile Statement running;
     /** Whether some work may last although the branch is rolled back. */
     volatile boolean outlastsRollback;
-    /** The gateway's name and statements. A branch that may commit in one phase gets them only for its prepare. */
-    volatile Branch named;
+    final FragileLocks locks = new FragileLocks();
+    /** The name under which the branch is or will be prepared. PostgreSQL needs it only for the prepare. */
+    volatile String name;
     Template template;
     /** The random number that the session shows, or 0. */
     volatile long mark;
@@ -53,28 +57,38 @@ class Session {
         };
     }
 
-    static boolean isXa(Branch branch) {
-        return branch.begin().get(0).startsWith("XA ");
+    static long newMark() {
+        return MARK_MIN + RANDOM.nextLong(MARK_MIN);
     }
 
     /** Takes the gateway's answer, unless it is meant for another kind of server. */
-    void setName(Blocks.Name name) throws SQLException {
-        Branch answer = name.branch();
-        if (!(isXa(answer) ? this instanceof XaSession : this instanceof PostgresqlSession)) {
+    void setName(Blocks.Name answer) throws SQLException {
+        boolean isXa = answer.branch().begin().get(0).startsWith("XA ");
+        if (!(isXa ? this instanceof XaSession : this instanceof PostgresqlSession)) {
             throw new SQLException("the participant " + source.database + " manages "
-                    + (isXa(answer) ? "MariaDB or MySQL" : "PostgreSQL") + ", but its data source connects to "
+                    + (isXa ? "MariaDB or MySQL" : "PostgreSQL") + ", but its data source connects to "
                     + connection.getMetaData().getDatabaseProductName());
         }
-        named = answer;
-        template = name.template();
+        name = name == null ? answer.branch().name() : name;
+        template = answer.template();
+    }
+
+    /** Returns null if no participant would accept the branch's name, or if it has none yet. */
+    String reportedName() {
+        return name;
     }
 
     void begin() throws SQLException {
-        if (transaction.isolation() != null) {
+        if (transaction.isolation != null) {
             originalIsolation = connection.getTransactionIsolation();
-            connection.setTransactionIsolation(transaction.isolation().level());
+            connection.setTransactionIsolation(transaction.isolation.level());
         }
         connection.setAutoCommit(false);
+    }
+
+    /** Returns whether a backslash is an escape character in the strings of this SQL. */
+    boolean hasEscapes(String sql) {
+        return false;
     }
 
     boolean wouldEndWith(String sql) {
@@ -94,6 +108,14 @@ class Session {
     void watch() throws SQLException {
     }
 
+    /** Precedes each call with which the application could send several statements in one request. */
+    void forbidBatches() throws SQLException {
+    }
+
+    void noteError(SQLException error) {
+        sawError = true;
+    }
+
     /** Returns whether the server has undone the whole branch, even if the application continues. */
     boolean isUndoneBy(SQLException error) {
         return state(error).startsWith("40");
@@ -102,11 +124,6 @@ class Session {
     /** Returns the error with which the server would report a deadlock. */
     SQLException deadlock(String message) {
         return new SQLTransactionRollbackException(message, "40001", ER_LOCK_DEADLOCK);
-    }
-
-    /** Returns the name under which the branch is or will be prepared, or null if it has none yet. */
-    String branchName() {
-        return named == null ? null : named.name();
     }
 
     /** Asks the server. If in doubt, the answer is true. */
@@ -147,10 +164,6 @@ class Session {
         return template.canOverlap();
     }
 
-    /** Precedes an overlapped prepare, with any request for which the commit request has to wait. */
-    void approach() {
-    }
-
     void prepare(boolean overlapped) throws SQLException {
         throw new SQLException("Assent cannot prepare a transaction in " + source.database);
     }
@@ -170,6 +183,11 @@ class Session {
         throw new SQLException("nothing is prepared in " + source.database);
     }
 
+    /** Returns whether {@link #restore} needs a request that the application's own transaction would not need. */
+    boolean hasCleanup() {
+        return false;
+    }
+
     /** Restores the settings that the session has changed in its connection. */
     void restore() throws SQLException {
         if (connection.getAutoCommit() != originalAutoCommit) {
@@ -185,7 +203,6 @@ class Session {
         Statement outer = running;
         try (Statement statement = connection.createStatement()) {
             running = statement;
-            long start = System.nanoTime();
             List<String> values = new ArrayList<>();
             if (command.startsWith("INSERT ")) {
                 // In execute, MySQL's driver would first ask the server whether the session is read-only.
@@ -193,28 +210,27 @@ class Session {
             } else {
                 for (boolean hasRows = statement.execute(command); hasRows || statement.getUpdateCount() != -1;
                         hasRows = statement.getMoreResults()) {
-                    values.addAll(hasRows ? lastColumn(statement.getResultSet()) : List.of());
+                    values.addAll(hasRows ? column(statement.getResultSet(), 0) : List.of());
                 }
             }
-            source.distance.noteRequest(System.nanoTime() - start);
             return values;
         } finally {
             running = outer;
         }
     }
 
-    /** Returns the last column of each row. */
-    static List<String> query(Connection connection, String sql) throws SQLException {
+    /** Returns one column of each row. The first has the number 1, and 0 selects the last. */
+    static List<String> query(Connection connection, String sql, int column) throws SQLException {
         try (Statement statement = connection.createStatement()) {
-            return lastColumn(statement.executeQuery(sql));
+            return column(statement.executeQuery(sql), column);
         }
     }
 
-    private static List<String> lastColumn(ResultSet rows) throws SQLException {
+    private static List<String> column(ResultSet rows, int column) throws SQLException {
         List<String> values = new ArrayList<>();
         try (rows) {
             while (rows.next()) {
-                values.add(rows.getString(rows.getMetaData().getColumnCount()));
+                values.add(rows.getString(column > 0 ? column : rows.getMetaData().getColumnCount()));
             }
         }
         return values;

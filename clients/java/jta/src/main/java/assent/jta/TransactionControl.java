@@ -4,10 +4,11 @@ import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** Finds the commands in a string of SQL that would end a branch. */
+/** Finds the commands in a string of SQL that would end a branch, or that concern savepoints. */
 final class TransactionControl {
     private static final String[] PLAIN = {"select", "insert", "update", "delete", "merge", "with"};
     private static final Pattern NEEDS_WATCH = Pattern.compile("(?i);\\s*\\S|SAVEPOINT");
+    private static final Pattern MAY_USE_SAVEPOINT = Pattern.compile("(?i)SAVEPOINT|ROLLBACK|RELEASE");
     private static final Pattern MAY_END = Pattern.compile("(?i)\\b(COMMIT|END|ABORT|PREPARE|ROLLBACK)\\b");
     private static final Pattern ENDS = Pattern.compile("(?i)(^|;)\\s*(COMMIT|END|ABORT|XA"
             + "|PREPARE\\s+TRANSACTION|ROLLBACK(?!(\\s+WORK|\\s+TRANSACTION)?\\s+TO\\b))\\b");
@@ -46,16 +47,30 @@ final class TransactionControl {
     }
 
     static boolean inPostgresql(String sql, boolean hasEscapes) {
-        if (!MAY_END.matcher(sql).find()) {
-            return false;
-        }
+        return MAY_END.matcher(sql).find() && ENDS.matcher(codeOf(sql, hasEscapes)).find();
+    }
+
+    /** Returns the commands without their strings and comments, or none if no command can concern a savepoint. */
+    static String[] aroundSavepoints(String sql, boolean hasEscapes) {
+        return MAY_USE_SAVEPOINT.matcher(sql).find() ? codeOf(sql, hasEscapes).strip().split(";") : new String[0];
+    }
+
+    static String asWord(String name) {
+        return name.replaceAll("[^\\p{L}\\p{N}]", "_");
+    }
+
+    /** A quoted name stays as one word in quotes. */
+    private static String codeOf(String sql, boolean hasEscapes) {
         StringBuilder code = new StringBuilder();
         int position = 0;
         for (Matcher opening = OPENING.matcher(sql); opening.find(position);) {
             code.append(sql, position, opening.start()).append(' ');
             position = endOf(sql, hasEscapes && opening.group().equals("'") ? "e'" : opening.group(), opening.end());
+            if (opening.group().equals("\"") && position > opening.end()) {
+                code.append('"').append(asWord(sql.substring(opening.end(), position - 1))).append("\" ");
+            }
         }
-        return ENDS.matcher(FUNCTION_BODY.matcher(code.append(sql, position, sql.length())).replaceAll("")).find();
+        return FUNCTION_BODY.matcher(code.append(sql, position, sql.length())).replaceAll("");
     }
 
     /** Returns the position after a quotation or a comment. */

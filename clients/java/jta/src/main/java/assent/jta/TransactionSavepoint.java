@@ -12,20 +12,15 @@ public final class TransactionSavepoint {
             "a savepoint cannot undo the work of an XAResource or a Synchronization, such as a JMS or JPA session";
 
     private final AssentTransaction transaction;
-    private final int operationCount;
     private final Map<DatabaseBranch, Savepoint> parts = new LinkedHashMap<>();
 
     TransactionSavepoint(AssentTransaction transaction) {
         this.transaction = transaction;
-        this.operationCount = transaction.operations().size();
+        transaction.savepoints.set(null, this, null);
     }
 
     void setIn(DatabaseBranch branch) throws SQLException {
-        branch.watch();
-        parts.put(branch, branch.use(null, () -> {
-            branch.session.allowSavepoints();
-            return branch.connection.setSavepoint();
-        }));
+        parts.put(branch, branch.newHandle().setSavepoint());
     }
 
     /**
@@ -37,13 +32,13 @@ public final class TransactionSavepoint {
             List<TransactionSavepoint> obsolete = thisAndLater();
             obsolete.subList(1, obsolete.size()).clear();
             for (DatabaseBranch branch : parts.keySet()) {
-                branch.runIfUsable(() -> branch.connection.rollback(parts.get(branch)));
+                branch.runIfUsable(() -> branch.newHandle().rollback(parts.get(branch)));
             }
         } catch (SQLException | RuntimeException | Error e) {
             transaction.markForRollback(e);
             throw e;
         }
-        transaction.operations().truncate(operationCount);
+        transaction.savepoints.undo(null, this);
         if (transaction.supportsSavepoints()) {
             transaction.clearRollbackOnly();
         } else {
@@ -54,16 +49,17 @@ public final class TransactionSavepoint {
     /** Removes this savepoint and all later ones, and keeps their work. */
     public void release() throws SQLException {
         thisAndLater().clear();
+        transaction.savepoints.release(null, this);
         for (DatabaseBranch branch : parts.keySet()) {
-            branch.runIfUsable(() -> branch.connection.releaseSavepoint(parts.get(branch)));
+            branch.runIfUsable(() -> branch.newHandle().releaseSavepoint(parts.get(branch)));
         }
     }
 
     private List<TransactionSavepoint> thisAndLater() throws SQLException {
-        int index = transaction.savepoints.indexOf(this);
+        int index = transaction.nested.indexOf(this);
         if (index < 0) {
             throw new SQLException("the savepoint no longer exists", "3B001");
         }
-        return transaction.savepoints.subList(index, transaction.savepoints.size());
+        return transaction.nested.subList(index, transaction.nested.size());
     }
 }

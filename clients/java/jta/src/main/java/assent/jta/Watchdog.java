@@ -17,8 +17,6 @@ final class Watchdog {
     private final AssentTransaction transaction;
     private final Duration limit;
     private final long beganNanos = System.nanoTime();
-    /** A retried transaction keeps the age of its first attempt, and so wins a deadlock in the end. */
-    volatile long firstBeganNanos = beganNanos;
     private Future<?> timeout;
     private Future<?> nextReport;
     private boolean stopped;
@@ -63,7 +61,7 @@ final class Watchdog {
             return;
         }
         List<Reports.Session> sessions = transaction.describe();
-        Duration age = Duration.ofNanos(System.nanoTime() - firstBeganNanos);
+        Duration age = Duration.ofNanos(System.nanoTime() - transaction.lessons.firstBeganNanos);
         Optional<Reports.Answer> answer = sessions.isEmpty() ? Optional.empty()
                 : transaction.manager.client.blocks().reports().send(age, transaction.operations, token, sessions);
         token = answer.map(Reports.Answer::token).orElse(token);

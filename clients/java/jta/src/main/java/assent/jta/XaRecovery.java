@@ -46,6 +46,7 @@ public final class XaRecovery implements AutoCloseable {
     private final String prefix;
     private final String owner;
     private final Duration delay;
+    private volatile String cluster;
     private final Map<String, Callable<Link>> connectors = new ConcurrentHashMap<>();
     private final Map<String, Queue<Link>> identities = new ConcurrentHashMap<>();
     private final Map<XAResource, String> named = Collections.synchronizedMap(new WeakHashMap<>());
@@ -158,7 +159,9 @@ public final class XaRecovery implements AutoCloseable {
         String subject = "recovery of " + id + " in " + branch.name + ": ";
         // This read must follow the scan. An earlier one could miss the key of a new transaction.
         Decision decision = client.get(keyOf(id)).map(Decision::parse).orElse(null);
-        if (decision == null) {
+        if (decision == null && undecidedMillis == null && id.isOfOtherCluster(cluster())) {
+            LOG.log(Level.DEBUG, subject + "the branch belongs to another cluster");
+        } else if (decision == null) {
             Optional<String> loss = possibleLoss(id, undecidedMillis);
             String transactionId = id.transactionId(client.idPrefix());
             if (loss.isEmpty() || hasCommitted(transactionId)) {
@@ -208,7 +211,14 @@ public final class XaRecovery implements AutoCloseable {
     }
 
     BranchId branchId(UUID transaction, int number) {
-        return new BranchId(owner + compact(transaction), Integer.toString(number));
+        return new BranchId(owner + compact(transaction), number + "@" + cluster());
+    }
+
+    private String cluster() {
+        if (cluster == null) {
+            cluster = client.blocks().clusterId(prefix);
+        }
+        return cluster;
     }
 
     Decision decision(UUID transaction, List<String> branches) {

@@ -8,6 +8,7 @@ import java.sql.SQLWarning;
 import java.sql.Statement;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 
 /** A branch's commands in MariaDB and MySQL, which need the branch's name before its first statement. */
 final class XaSession extends Session {
@@ -17,7 +18,6 @@ final class XaSession extends Session {
 
     private final boolean mariadb;
     private BranchNames.Derived derived;
-    private String name;
     private boolean mayReconnect;
     private boolean hasRun;
     private boolean idle;
@@ -25,7 +25,7 @@ final class XaSession extends Session {
     private boolean hasSentPrepare;
     private long prepareEndNanos;
     private final Batches batches;
-    private boolean hasTurnedBatchesOn;
+    private boolean holdsMark;
     private boolean holdsUserLock;
     private boolean allowsTemporaryTables;
 
@@ -33,7 +33,7 @@ final class XaSession extends Session {
             throws SQLException {
         super(transaction, source, connection);
         this.mariadb = mariadb;
-        this.batches = mariadb ? null : Batches.of(connection);
+        this.batches = mariadb ? new Batches(false, null) : Batches.of(connection);
     }
 
     @Override
@@ -41,59 +41,89 @@ final class XaSession extends Session {
         super.setName(answer);
         if (allowsTemporaryTables) {
             throw new SQLException("MySQL cannot prepare a transaction that has used a temporary table");
-        } else if (derived != null) {
-            source.names.confirm(derived, template);
-            named = named.renamed(name);
         }
+        source.names.confirm(derived, template);
+        if (!template.keepsLocks() && !transaction.lessons.keepsLocks && (locks.hasShared || locks.hasGap)) {
+            String level = transaction.isolation != null ? transaction.isolation.name()
+                    : query(connection, Rules.SESSION_ISOLATION, 1).get(0);
+            if (level.startsWith("REPEATABLE") || locks.hasShared && !level.equals("SERIALIZABLE")) {
+                transaction.lessons.keepsLocks = true;
+                throw Blocks.abort(Failures.LOCK_NOT_KEPT, Rules.LOCK_ADVICE.formatted(source.database));
+            }
+        }
+    }
+
+    @Override
+    String reportedName() {
+        return derived.from() == null ? null : name;
     }
 
     /** XA START suspends auto-commit by itself, and it fails if the connection is already in a transaction. */
     @Override
     void begin() throws SQLException {
-        derived = named == null ? source.names.derive() : null;
-        name = named == null ? derived.name() : named.name();
+        derived = source.names.derive(!transaction.hasOnlyDatabases() && transaction.rehearsal == null);
+        name = derived.name();
         mayReconnect = source.reconnection.isPossible(connection);
         if (mayReconnect) {
             connection.setAutoCommit(false);
         }
+        allowBatches();
+        mark = newMark();
         start();
     }
 
     /**
-     * MariaDB begins in one request, and so does MySQL with batches. If the server is distant, that includes the counts
-     * of writes, although the first statement may make them unnecessary. That statement cannot join the request, which
-     * would hide its update count and its generated keys.
+     * Begins in one request. If the server is distant, that includes the counts of writes, although the first statement
+     * may make them unnecessary. That statement cannot join the request, which would hide its update count and its
+     * generated keys.
      */
     private void start() throws SQLException {
-        List<String> commands = new ArrayList<>();
-        Drivers.Mark own = Drivers.markOf(connection);
-        if (own != null && !own.isTaken) {
-            commands.add(Rules.TAKE_MARK.formatted(own.value));
-        }
-        if (transaction.isolation() != null) {
-            commands.add(transaction.isolation().statement());
+        List<String> commands = new ArrayList<>(List.of(Rules.TAKE_MARK.formatted(mark)));
+        if (transaction.lessons.keepsLocks || transaction.isolation != null) {
+            commands.add(transaction.lessons.keepsLocks ? Rules.KEEP_LOCKS : transaction.isolation.statement());
         }
         commands.add("XA START '" + name + "'");
-        if ((mariadb || isBatching()) && transaction.looksForReaders(1) && source.distance.isDistant()) {
+        holdsMark = true;
+        if (canJoin() && looksForReaders(1) && source.names.isDistant()) {
             commands.add(Rules.COUNT_WRITES);
         }
-        if (mariadb && commands.size() > 1) {
-            initialWriteCounts = execute("BEGIN NOT ATOMIC " + String.join("; ", commands) + "; END");
-        } else {
+        if (canJoin() || !Drivers.isMariadbFrom(connection, 3)) {
             initialWriteCounts = executeAll(commands);
+            return;
         }
-        if (own != null) {
-            own.isTaken = true;
-            mark = own.value;
+        try (Statement pipeline = connection.createStatement()) { // MariaDB's driver does not wait between them.
+            for (String command : commands) {
+                pipeline.addBatch(command);
+            }
+            pipeline.executeBatch();
         }
     }
 
-    private boolean isBatching() {
-        return !mariadb && (batches.areAllowed || hasTurnedBatchesOn) && !source.refusesBatches;
+    /** Returns whether it is worth a request to find out that the branch has only read, once more branches have joined. */
+    private boolean looksForReaders(int joining) {
+        return transaction.chosenId == null && transaction.databases.all.size() + joining > 1;
+    }
+
+    /** If a proxy refuses, each statement takes a request. */
+    private void allowBatches() {
+        if (!source.refusesBatches) {
+            DatabaseBranch.quietly(() -> batches.turn(true));
+        }
+    }
+
+    @Override
+    void forbidBatches() throws SQLException {
+        batches.turn(false);
+    }
+
+    private boolean canJoin() {
+        return mariadb || batches.areOn() && !source.refusesBatches;
     }
 
     private List<String> executeAll(List<String> commands) throws SQLException {
-        if (isBatching() && commands.size() > 1) {
+        if (mariadb) {
+            return execute("BEGIN NOT ATOMIC " + String.join("; ", commands).replace(" NOT ATOMIC ", " ") + "; END");
+        } else if (canJoin() && commands.size() > 1) {
             try {
                 return execute(String.join("; ", commands));
             } catch (SQLException e) {
@@ -103,11 +133,44 @@ final class XaSession extends Session {
                 source.refusesBatches = true;
             }
         }
+        return executeEach(commands);
+    }
+
+    private List<String> executeEach(List<String> commands) throws SQLException {
         List<String> values = new ArrayList<>();
         for (String command : commands) {
             values.addAll(execute(command));
         }
         return values;
+    }
+
+    /** Runs the commands that end the branch. If they cannot take the release of the mark along, it follows later. */
+    private List<String> executeLast(List<String> commands) throws SQLException {
+        if (!canJoin()) {
+            return executeEach(commands);
+        }
+        List<String> values = executeAll(Stream.concat(commands.stream(), Stream.of(releaseMark())).toList());
+        holdsMark = false;
+        return values;
+    }
+
+    private String releaseMark() {
+        return Rules.RELEASE_MARK.formatted(mark);
+    }
+
+    @Override
+    boolean hasEscapes(String sql) {
+        return true;
+    }
+
+    /** The server reports a write that it could not undo only among the warnings of the deadlock itself. */
+    @Override
+    void noteError(SQLException error) {
+        super.noteError(error);
+        if (error.getErrorCode() == ER_LOCK_DEADLOCK) {
+            DatabaseBranch.quietly(() -> outlastsRollback |= query(connection, "SHOW WARNINGS", 2).stream()
+                    .map(Integer::valueOf).anyMatch(Rules.INCOMPLETE_ROLLBACK::contains));
+        }
     }
 
     /** The drivers' own KILL has only a number, which another server behind the same address can have given away. */
@@ -135,7 +198,10 @@ final class XaSession extends Session {
     @Override
     <T> T runStatement(String method, String sql, DatabaseBranch.Call<T> call) throws SQLException {
         boolean isBatch = method.endsWith("Batch");
-        boolean mayBeginAgain = !hasRun && !isBatch && !mariadb && transaction.onePhase && derived != null;
+        boolean mayBeginAgain = !hasRun && !isBatch && !mariadb;
+        if (isBatch) {
+            batches.doubt();
+        }
         hasRun |= isBatch || method.endsWith("Update");
         if (Rules.WRITING_STATEMENT.matcher(sql).lookingAt()) {
             hasRun = true;
@@ -164,8 +230,8 @@ final class XaSession extends Session {
     /** The server counts writes only for the whole session. Reading the counts costs a round trip. */
     @Override
     void watch() throws SQLException {
-        if (!hasRun && initialWriteCounts.isEmpty() && transaction.looksForReaders(0)) {
-            initialWriteCounts = query(connection, Rules.COUNT_WRITES);
+        if (!hasRun && initialWriteCounts.isEmpty() && looksForReaders(0)) {
+            initialWriteCounts = query(connection, Rules.COUNT_WRITES, 0);
         }
         hasRun = true;
     }
@@ -186,17 +252,17 @@ final class XaSession extends Session {
 
     @Override
     boolean hasWritten() throws SQLException {
-        if (!hasRun || transaction.isReadOnly() && transaction.onePhase && query(connection, READ_ONLY).contains("ON")) {
+        if (!hasRun || transaction.readOnly && query(connection, READ_ONLY, 0).contains("ON")) {
             return false;
         }
         return initialWriteCounts.isEmpty()
-                || !initialWriteCounts.equals(query(connection, Rules.COUNT_WRITES));
+                || !initialWriteCounts.equals(query(connection, Rules.COUNT_WRITES, 0));
     }
 
-    /** Unless there is a reason to check the branch first, MariaDB ends and commits it in one round trip. */
+    /** Unless there is a reason to check the branch first, it ends and commits in one request. */
     @Override
     void endWork() throws SQLException {
-        if (!mariadb || sawError) {
+        if (!canJoin() || sawError) {
             execute("XA END '" + name + "'");
             idle = true;
         }
@@ -205,7 +271,7 @@ final class XaSession extends Session {
     @Override
     void commit() throws SQLException {
         String commit = "XA COMMIT '" + name + "' ONE PHASE";
-        execute(idle ? commit : "BEGIN NOT ATOMIC XA END '" + name + "'; " + commit + "; END");
+        executeLast(idle ? List.of(commit) : List.of("XA END '" + name + "'", commit));
     }
 
     /** A driver that reconnects may have repeated the commit, and then reports the error of the second one. */
@@ -220,27 +286,16 @@ final class XaSession extends Session {
                 && (template.hasCompounds() || !mariadb && batches.arePossible() && !source.refusesBatches);
     }
 
-    /** The application can run no statement from here on. If a proxy refuses, the prepare takes several requests. */
-    @Override
-    void approach() {
-        if (!mariadb) {
-            DatabaseBranch.quietly(() -> {
-                batches.turn(true);
-                hasTurnedBatchesOn = true;
-            });
-        }
-    }
-
     @Override
     void prepare(boolean overlapped) throws SQLException {
         hasSentPrepare = true;
         holdsUserLock = overlapped;
         try {
-            outlastsRollback |= !executeAll(template.prepare(name, transaction.id(), overlapped)).isEmpty();
+            allowBatches(); // The application can run no statement from here on.
+            List<String> commands = template.prepare(name, transaction.finalId, overlapped);
+            outlastsRollback |=
+                    !(mariadb && !template.hasCompounds() ? executeEach(commands) : executeLast(commands)).isEmpty();
             holdsUserLock = false;
-            if (overlapped && !mariadb && !isBatching()) {
-                source.refusesBatches = true;
-            }
         } finally {
             prepareEndNanos = System.nanoTime();
             DatabaseBranch.quietly(this::releaseUserLock);
@@ -259,7 +314,7 @@ final class XaSession extends Session {
     void rollback() throws SQLException {
         boolean mayBeDetached = hasSentPrepare;
         try {
-            execute("XA END '" + name + "'");
+            executeLast(List.of("XA END '" + name + "'")); // After XA ROLLBACK, the release would hide its warning.
             mayBeDetached = false;
         } catch (SQLException e) { // The branch is already idle, or was undone. XA ROLLBACK is needed in any case.
             AssentTransactionManager.LOG.log(Level.DEBUG, "ignoring an error of XA END", e);
@@ -299,10 +354,16 @@ final class XaSession extends Session {
     }
 
     @Override
+    boolean hasCleanup() {
+        return holdsMark || batches.needTurningOff();
+    }
+
+    @Override
     void restore() throws SQLException {
-        if (hasTurnedBatchesOn) {
-            batches.turn(false);
+        if (holdsMark) {
+            execute(releaseMark());
         }
+        batches.turn(false);
         if (allowsTemporaryTables) {
             execute("SET xa_detach_on_prepare = ON");
         }

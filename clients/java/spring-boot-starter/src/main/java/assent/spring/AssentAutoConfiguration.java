@@ -3,9 +3,9 @@ package assent.spring;
 import assent.client.AssentClient;
 import assent.jta.AssentTransactionManager;
 import assent.jta.XaRecovery;
-import java.time.Duration;
 import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
@@ -18,6 +18,8 @@ import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Lazy;
 import org.springframework.context.annotation.Primary;
+import org.springframework.jms.config.DefaultJmsListenerContainerFactory;
+import org.springframework.jms.listener.DefaultMessageListenerContainer;
 import org.springframework.transaction.jta.JtaTransactionManager;
 
 /** Makes Assent the application's transaction manager. */
@@ -49,9 +51,7 @@ public class AssentAutoConfiguration {
         manager.setOnePhase(properties.onePhase());
         manager.setCombine(properties.combine());
         manager.setWaitForDatabases(properties.waitForDatabases());
-        if (!properties.overlapThreshold().equals(Duration.ofMillis(5))) {
-            manager.setOverlapThreshold(properties.overlapThreshold());
-        }
+        manager.setOverlapThreshold(properties.overlapThreshold());
         return manager;
     }
 
@@ -119,6 +119,25 @@ public class AssentAutoConfiguration {
         @Bean
         static ConnectionFactoryCheck assentConnectionFactoryCheck(ListableBeanFactory beans) {
             return new ConnectionFactoryCheck(beans);
+        }
+    }
+
+    /**
+     * Under a JTA manager, Spring leaves a listener's session untransacted. Unless its factory is enlisted, the session
+     * would then acknowledge a message whose listener fails. An enlisted session ignores this setting.
+     */
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(name = "org.springframework.jms.config.DefaultJmsListenerContainerFactory")
+    @ConditionalOnProperty(name = "spring.jms.listener.session.transacted", matchIfMissing = true)
+    static class TransactedListeners implements BeanPostProcessor {
+        @Override
+        public Object postProcessBeforeInitialization(Object bean, String name) {
+            if (bean instanceof DefaultJmsListenerContainerFactory factory) {
+                factory.setSessionTransacted(true);
+            } else if (bean instanceof DefaultMessageListenerContainer container) {
+                container.setSessionTransacted(true);
+            }
+            return bean;
         }
     }
 

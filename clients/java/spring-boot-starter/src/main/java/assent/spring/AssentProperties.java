@@ -19,7 +19,7 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
  * @param transactionTimeout the time after which a transaction without a timeout of its own is rolled back
  * @param branchTimeout the time after which Assent rolls back a prepared branch that got no commit request
  * @param waitForDatabases whether a commit waits until the databases have applied it
- * @param overlapThreshold the round-trip time from which a database is distant; the default follows the gateway
+ * @param overlapThreshold the round-trip time from which a database is distant; by default, the gateway decides
  * @param idPrefix the prefix of generated idempotency keys
  * @param dataSources the name of the Assent participant for each DataSource bean
  * @param excludedDataSources the DataSource beans that do not take part in transactions
@@ -28,7 +28,7 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
 @ConfigurationProperties(prefix = "assent")
 public record AssentProperties(
         @DefaultValue("http://127.0.0.1:7080") List<String> url,
-        boolean onePhase,
+        @DefaultValue("true") boolean onePhase,
         @DefaultValue("true") boolean combine,
         String token,
         String sslBundle,
@@ -36,7 +36,7 @@ public record AssentProperties(
         Duration transactionTimeout,
         @DefaultValue("10s") Duration branchTimeout,
         @DefaultValue("true") boolean waitForDatabases,
-        @DefaultValue("5ms") Duration overlapThreshold,
+        Duration overlapThreshold,
         @DefaultValue("") String idPrefix,
         @DefaultValue Map<String, String> dataSources,
         @DefaultValue Set<String> excludedDataSources,
@@ -44,7 +44,7 @@ public record AssentProperties(
     /** Spring's own managers have no default timeout, but a broker needs one to end the branch of a dead process. */
     public AssentProperties {
         if (transactionTimeout == null) {
-            transactionTimeout = onePhase && jms.recoveryPrefix() == null ? Duration.ofDays(7) : Duration.ofSeconds(60);
+            transactionTimeout = jms.recoveryPrefix() == null ? Duration.ofDays(7) : Duration.ofSeconds(60);
         }
     }
 

@@ -3,7 +3,6 @@ package assent.spring;
 import assent.client.Snapshot;
 import assent.jta.AssentDataSource;
 import assent.jta.AssentTransactionManager;
-import assent.jta.LocalTransactions;
 import jakarta.transaction.Status;
 import java.sql.Connection;
 import java.sql.SQLException;
@@ -22,7 +21,7 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
  * Binds a transaction's connections to its thread, as Spring's manager for JDBC does, but obtains each only on first
  * use. A library's own DataSourceTransactionManager then finds the transaction, and joins or suspends it.
  */
-final class BoundConnections implements LocalTransactions {
+final class BoundConnections {
     private static final class LazyConnection implements ConnectionHandle {
         private final DataSource source;
         private final DataSource route;
@@ -88,7 +87,9 @@ final class BoundConnections implements LocalTransactions {
         Connection connection = null;
         try {
             connection = source.getConnection();
-            if (Snapshot.current().filter(snapshot -> Routes.reaches(source, snapshot)).isPresent()
+            if (source instanceof AssentDataSource) {
+                Routes.claim(connection);
+            } else if (Snapshot.current().filter(snapshot -> Routes.reaches(source, snapshot)).isPresent()
                     && !Routes.claim(connection)) {
                 throw Routes.strayConnection("a routing data source");
             }
@@ -133,8 +134,7 @@ final class BoundConnections implements LocalTransactions {
         return isSuspendedInAny(source -> true);
     }
 
-    @Override
-    public boolean isSuspendedIn(AssentDataSource end) {
+    boolean isSuspendedIn(AssentDataSource end) {
         return isSuspendedInAny(source -> Routes.ends(source).contains(end));
     }
 
@@ -148,17 +148,5 @@ final class BoundConnections implements LocalTransactions {
             }
         }
         return false;
-    }
-
-    /** A local manager that has not found this transaction turns synchronization off before it begins another. */
-    @Override
-    public boolean claimConnections() throws SQLException {
-        for (Object resource : List.copyOf(TransactionSynchronizationManager.getResourceMap().values())) {
-            if (resource instanceof ConnectionHolder holder && holder.isOpen() && holder.getConnectionHandle() != null
-                    && !(holder instanceof Holder own && own.lazy.connection == null)) {
-                Routes.claim(holder.getConnection());
-            }
-        }
-        return TransactionSynchronizationManager.isSynchronizationActive();
     }
 }

@@ -55,9 +55,8 @@ final class DeferredWorkCheck implements BeanPostProcessor, MethodInterceptor {
     /** An annotation on the class also covers methods that use no database, so it counts only in a reactive program. */
     private boolean expectsTransaction(Method method) {
         return beans.getBeanNamesForType(ReactiveTransactionManager.class).length > 0
-                || beans.getBean(AssentTransactionManager.class).isOnePhase()
-                        && (AnnotatedElementUtils.hasAnnotation(method, Transactional.class)
-                                || AnnotatedElementUtils.hasAnnotation(method, jakarta.transaction.Transactional.class));
+                || AnnotatedElementUtils.hasAnnotation(method, Transactional.class)
+                || AnnotatedElementUtils.hasAnnotation(method, jakarta.transaction.Transactional.class);
     }
 
     @Override

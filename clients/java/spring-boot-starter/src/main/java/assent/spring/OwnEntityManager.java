@@ -43,8 +43,6 @@ final class OwnEntityManager implements SessionEventListener {
     /** Outside a transaction, these calls fail or store nothing, so their caller relies on Spring's. */
     private static final Set<String> NEEDS_TRANSACTION =
             Set.of("joinTransaction", "persist", "remove", "flush", "executeUpdate");
-    /** JPA specifies that these methods use an existing transaction of JTA. */
-    private static final Set<String> JOINS_UNDER_JTA = Set.of("runInTransaction", "callInTransaction");
     /** The entity manager for which Hibernate is obtaining a connection. */
     private static final ThreadLocal<OwnEntityManager> CONNECTING = new ThreadLocal<>();
 
@@ -93,8 +91,7 @@ final class OwnEntityManager implements SessionEventListener {
         /** Runs the callback of a method such as inSession() or inTransaction(). */
         private Object lend(Object session, Method method, Function<Object, Object> work) {
             OwnEntityManager own = new OwnEntityManager(manager, target, session);
-            if (method.getName().endsWith("Transaction")
-                    && (manager.isOnePhase() || !JOINS_UNDER_JTA.contains(method.getName()))) {
+            if (method.getName().endsWith("Transaction")) {
                 own.enclosing = own.springTransaction();
             }
             Object result = work.apply(own.proxy);
@@ -169,10 +166,9 @@ final class OwnEntityManager implements SessionEventListener {
         return wasBound;
     }
 
-    /** Without the one-phase setting, the application can rely on JTA's rule that every entity manager joins. */
     private boolean mayWrite() {
         Object current = isSprings() ? null : springTransaction();
-        return current == null || current != enclosing && (current == joined || !manager.isOnePhase());
+        return current == null || current != enclosing && current == joined;
     }
 
     /** The callee is the session or one of its queries. */

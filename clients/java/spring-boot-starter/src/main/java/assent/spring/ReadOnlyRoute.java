@@ -35,7 +35,7 @@ final class ReadOnlyRoute extends DelegatingDataSource {
 
     @Override
     public Connection getConnection() throws SQLException {
-        boolean onlyReads = manager.isOnePhase() && manager.getTransaction() != null
+        boolean onlyReads = manager.getTransaction() != null
                 && TransactionSynchronizationManager.isCurrentTransactionReadOnly();
         return onlyReads && Snapshot.current().isEmpty() ? named.getConnection() : super.getConnection();
     }

@@ -56,7 +56,7 @@ final class Routes {
                 .anyMatch(end -> end instanceof AssentDataSource own && snapshot.has(own.getDatabase()));
     }
 
-    /** Returns whether the connection is Assent's. If so, it can no longer begin a transaction of its own. */
+    /** Returns whether the connection is Assent's. If so, it can no longer end a transaction of its own. */
     static boolean claim(Connection connection) throws SQLException {
         return connection.isWrapperFor(AssentDataSource.class) && connection.unwrap(AssentDataSource.class) != null
                 || connection.isWrapperFor(Snapshot.class);

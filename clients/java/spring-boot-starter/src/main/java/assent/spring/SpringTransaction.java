@@ -13,7 +13,7 @@ import org.springframework.transaction.SavepointManager;
 import org.springframework.transaction.TransactionSystemException;
 import org.springframework.transaction.jta.JtaTransactionObject;
 
-/** Spring's view of the thread's transaction. Only the one-phase setting allows its savepoints. */
+/** Spring's view of the thread's transaction. */
 final class SpringTransaction extends JtaTransactionObject implements SavepointManager {
     /** These run after all callbacks of the transaction. */
     final List<Runnable> cleanups = new ArrayList<>();
@@ -41,9 +41,6 @@ final class SpringTransaction extends JtaTransactionObject implements SavepointM
 
     @Override
     public Object createSavepoint() {
-        if (!manager.isOnePhase()) {
-            throw new NestedTransactionNotSupportedException("a savepoint needs the setting assent.one-phase");
-        }
         requireJoinable();
         try {
             return manager.setSavepoint();

@@ -17,8 +17,8 @@ import org.springframework.transaction.support.DefaultTransactionStatus;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /**
- * Passes on the attributes of a transaction that Jakarta Transactions cannot express. With the one-phase setting, it
- * also has the savepoints, exceptions and persistence contexts of Spring's managers for a single database.
+ * Passes on the attributes of a transaction that Jakarta Transactions cannot express. It also has the savepoints,
+ * exceptions and persistence contexts of Spring's managers for a single database.
  */
 class SpringTransactionManager extends JtaTransactionManager {
     private static final long serialVersionUID = 1;
@@ -38,9 +38,7 @@ class SpringTransactionManager extends JtaTransactionManager {
         this.sources = sources;
         this.persistence = persistence;
         manager.setTransientException(TemporaryFailureException::new);
-        if (manager.isOnePhase()) {
-            manager.setTimeoutException(TransactionTimedOutException::new);
-        }
+        manager.setTimeoutException(TransactionTimedOutException::new);
     }
 
     /** Sets an action for each new transaction. It can register synchronizations. */
@@ -55,7 +53,7 @@ class SpringTransactionManager extends JtaTransactionManager {
 
     @Override
     protected boolean useSavepointForNestedTransaction() {
-        return manager.isOnePhase();
+        return true;
     }
 
     /**
@@ -85,7 +83,7 @@ class SpringTransactionManager extends JtaTransactionManager {
                     definition.getPropagationBehavior() == TransactionDefinition.PROPAGATION_REQUIRES_NEW);
             ((SpringTransaction) transaction).connections = connections;
             manager.putResource(BoundConnections.class, connections);
-            manager.allowLocalTransactions(connections);
+            manager.allowLocalTransactions(connections::isSuspendedIn);
             connections.bind();
         }
     }
@@ -114,9 +112,7 @@ class SpringTransactionManager extends JtaTransactionManager {
         if (status.isNewTransaction() && status.isNewSynchronization()
                 && status.getTransaction() instanceof SpringTransaction transaction) {
             try {
-                if (manager.isOnePhase()) {
-                    persistence.join(definition.isReadOnly(), transaction.cleanups);
-                }
+                persistence.join(definition.isReadOnly(), transaction.cleanups);
                 if (!definition.isReadOnly()) {
                     persistence.watchForLostChanges(error -> transaction.refusal = error);
                 }
@@ -137,7 +133,7 @@ class SpringTransactionManager extends JtaTransactionManager {
         if (transaction.refusal != null) {
             throw transaction.refusal; // Spring then rolls back.
         }
-        boolean translates = manager.isOnePhase() && !status.isGlobalRollbackOnly();
+        boolean translates = !status.isGlobalRollbackOnly();
         try {
             super.doCommit(status);
         } catch (UnexpectedRollbackException e) {
