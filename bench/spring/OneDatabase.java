@@ -27,7 +27,7 @@ import org.springframework.transaction.support.TransactionTemplate;
  * times. Both share one pool, and therefore one session of the server. Arguments: SECONDS ACCOUNTS GATEWAY JDBC_URL...
  */
 final class OneDatabase {
-    private static final double RATIO_MAX = 1.15;
+    private static final double RATIO_MAX = 1.1;
 
     @Entity(name = "account")
     static class Account {
@@ -75,7 +75,7 @@ final class OneDatabase {
         return new SpringApplicationBuilder(parts)
                 .initializers((GenericApplicationContext context) ->
                         context.registerBean("dataSource", DataSource.class, () -> pool))
-                .properties("logging.level.root=error", "spring.main.banner-mode=off", "assent.one-phase=true",
+                .properties("logging.level.root=error", "spring.main.banner-mode=off",
                         "assent.data-sources.dataSource=bank")
                 .run("--assent.url=" + gateway);
     }

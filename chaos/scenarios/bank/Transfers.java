@@ -35,7 +35,6 @@ public final class Transfers {
     }
 
     private Transfers() {
-        manager.setOnePhase(true);
     }
 
     private static DataSource pool(String driver, String name) {

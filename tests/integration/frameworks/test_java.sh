@@ -106,8 +106,7 @@ long_checks() {
     checks SpringDifferential "$SAMPLE" 300
     addons=$(classpath_with "$HERE/addons/pom.xml")
     ok "the tests of Spring's add-ons compile" javac -proc:none -cp "$addons" -d "$WORK/classes" "$HERE"/addons/*.java
-    CLASSPATH=$addons checks AddOns true
-    CLASSPATH=$addons checks AddOns false
+    CLASSPATH=$addons checks AddOns
     ok 'a copy of shop starts' copy_shop &&
         checks WrongServer "jdbc:mariadb://127.0.0.1:$(cat "$WORK/copy-port")/bank?user=root&sslMode=disable"
 }

@@ -66,7 +66,7 @@ final class Adoption {
     public static void main(String[] args) throws Exception {
         boolean plain = List.of(args).contains("plain");
         String schema = "adoption" + ProcessHandle.current().pid();
-        for (String property : List.of("assent.one-phase=true", "assent.data-sources.dataSource=ledger",
+        for (String property : List.of("assent.data-sources.dataSource=ledger",
                 "assent.jms.recovery-prefix=dc1/adoption/", "assent.jms.recovery-interval=1h",
                 "assent.branch-timeout=90s", "assent.request-timeout=15m", "assent.transaction-timeout=15m",
                 "spring.datasource.url=" + Bank.POOLS.get("ledger").getJdbcUrl() + "&currentSchema=" + schema,

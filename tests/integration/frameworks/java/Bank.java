@@ -89,10 +89,10 @@ final class Bank {
 
     void begin(String id) throws Exception {
         manager.begin();
+        manager.operations().put("dc1/item/" + id, ""); // With a key, the first branches wait for their names.
         for (String name : sources.keySet()) {
             sql(name, "INSERT INTO item VALUES ('" + id + "')");
         }
-        manager.operations().put("dc1/item/" + id, "");
     }
 
     void sql(String name, String sql) throws SQLException {

@@ -40,9 +40,7 @@ final class Crashes {
     private boolean attempt(String id, Duration branchTimeout, Bank.Hook hook) throws Exception {
         hooks.put(id, hook);
         Bank.HOOK.set(step -> {
-            // Only a new connection takes a mark, and only the first transaction asks for its process id.
-            boolean takesMark = step.contains(" DO GET_LOCK('assent-block-") && !step.contains("XA START");
-            if (!takesMark && !step.contains("pg_backend_pid() = ")) {
+            if (!step.contains("pg_backend_pid() = ")) { // Only a data source's first transaction asks for that.
                 hook.at(step);
             }
         });

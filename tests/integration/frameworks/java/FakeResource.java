@@ -18,7 +18,7 @@ import javax.transaction.xa.Xid;
 final class FakeResource implements XAResource {
     enum State { ACTIVE, SUSPENDED, IDLE, ROLLBACK_ONLY, PREPARED, HEURISTIC, FOREIGN }
 
-    private record ForeignId(int getFormatId, byte[] getGlobalTransactionId, byte[] getBranchQualifier) implements Xid {
+    record ForeignId(int getFormatId, byte[] getGlobalTransactionId, byte[] getBranchQualifier) implements Xid {
     }
 
     private static final class Branch {

@@ -229,7 +229,6 @@ final class LockChecks {
         manager.begin();
         failsOnce(SQLException.class, "40001", () -> raise("40001"));
         manager.rollback();
-        manager.setOnePhase(true);
         runs.set(0);
         Checks.fails(SystemException.class, "unknown", () -> manager.retry(() -> {
             runs.incrementAndGet();

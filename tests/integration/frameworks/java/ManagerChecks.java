@@ -28,7 +28,7 @@ import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicInteger;
 import javax.sql.DataSource;
 import javax.transaction.xa.XAResource;
-import org.postgresql.PGConnection;
+import org.postgresql.jdbc.PgConnection;
 import org.springframework.jdbc.datasource.SingleConnectionDataSource;
 
 /** Tests the transaction manager. */
@@ -65,6 +65,7 @@ final class ManagerChecks {
         new OnePhaseChecks(new Relay(Bank.GATEWAY)).run();
         new OverlapChecks(new Relay(Bank.GATEWAY)).run();
         new RoundTripChecks().run();
+        new BlockChecks().run();
         LockChecks.run();
         System.exit(0);
     }
@@ -142,12 +143,14 @@ final class ManagerChecks {
             Checks.fails(SystemException.class, "negative", () -> TM.setTransactionTimeout(-1));
             TM.begin();
             Transaction first = TM.getTransaction();
-            Checks.fails(NotSupportedException.class, "already", TM::begin);
             Checks.fails(IllegalStateException.class, "already", () -> TM.resume(first));
             TM.commit();
             Checks.equal(first.getStatus(), Status.STATUS_COMMITTED);
             Checks.fails(IllegalStateException.class, "already", first::rollback);
             Checks.fails(InvalidTransactionException.class, "completed", () -> TM.resume(first));
+            TM.begin();
+            Checks.fails(NotSupportedException.class, "already", TM::begin);
+            Checks.fails(RollbackException.class, "already", TM::commit);
         });
         check("a marked transaction skips beforeCompletion, leaves its thread, and keeps its final status", () -> {
             List<String> calls = new ArrayList<>();
@@ -270,9 +273,9 @@ final class ManagerChecks {
             try (Connection early = source.getConnection(); Statement outside = early.createStatement()) {
                 outside.execute("SELECT 1");
                 TM.begin();
-                Checks.fails(SQLException.class, "after begin", () -> outside.execute("SELECT 1"));
                 Statement inside = source.getConnection().createStatement();
-                TM.commit();
+                Checks.fails(SQLException.class, "after begin", () -> outside.execute("SELECT 1"));
+                Checks.fails(RollbackException.class, "after begin", TM::commit);
                 Checks.fails(SQLException.class, "no longer active", () -> inside.execute("SELECT 1"));
             }
         });
@@ -288,7 +291,7 @@ final class ManagerChecks {
         check(name + ": a connection to the wrong kind of server is refused", () -> {
             String id = BANK.begin();
             DataSource wrong = TM.dataSource(name.equals("ledger") ? "shop" : "ledger", Bank.POOLS.get(name));
-            Checks.fails(SQLException.class, "its data source connects to", wrong::getConnection);
+            Bank.execute(wrong, update + "'bob'");
             rollsBack(id, "its data source connects to");
         });
         check(name + ": a timeout ends a blocked statement and releases the locks", () -> {
@@ -340,7 +343,7 @@ final class ManagerChecks {
         });
         check("ledger: a COMMIT through an object of the driver is reported as a mixed outcome", () -> {
             List<ConnectionBody> commits = List.of(
-                    connection -> ((Connection) connection.unwrap(PGConnection.class)).commit(),
+                    connection -> connection.unwrap(PgConnection.class).commit(),
                     connection -> connection.createArrayOf("int4", new Object[0]).getResultSet().getStatement()
                             .getConnection().commit());
             for (ConnectionBody commit : commits) {
@@ -365,8 +368,8 @@ final class ManagerChecks {
     static void beginWithBlockedJournal(Bank bank, String id) throws Exception {
         List<String> names = new ArrayList<>();
         Bank.HOOK.set(step -> {
-            if (step.startsWith("before shop XA START ")) {
-                names.add(step.split("'")[1]);
+            if (step.matches("before shop .*XA START .*")) {
+                names.add(step.split("XA START ")[1].split("'")[1]);
             }
         });
         bank.begin(id);
@@ -383,21 +386,23 @@ final class ManagerChecks {
                 requests.addAndGet(step.equals("before POST") ? 1 : 0);
                 return 0;
             };
-            List<String> begins = new ArrayList<>();
-            Bank.HOOK.set(step -> begins.addAll(step.startsWith("before shop XA START") ? List.of(step) : List.of()));
+            relayed.manager.setOnePhase(false);
+            relayed.manager.setOverlapThreshold(Bank.NEVER);
+            List<String> prepares = new ArrayList<>();
+            Bank.HOOK.set(step -> prepares.addAll(step.startsWith("before ledger PREPARE") ? List.of(step) : List.of()));
             Checks.Body transaction = () -> {
                 relayed.manager.begin();
-                relayed.sql("shop", "SELECT 1");
+                relayed.sql("ledger", "SELECT txid_current()");
                 relayed.manager.commit();
             };
-            while (begins.size() < requests.get() + 2) {
+            while (prepares.size() < requests.get() + 2) {
                 transaction.run();
             }
             int before = requests.get();
             Thread.sleep(1100);
             transaction.run();
             Checks.equal(requests.get(), before + 1);
-            Checks.equal(new HashSet<>(begins).size(), begins.size());
+            Checks.equal(new HashSet<>(prepares).size(), prepares.size());
         });
         check("concurrent transactions, whose branches the participants look up together, commit", () -> {
             List<FutureTask<Void>> tasks = new ArrayList<>();
@@ -449,7 +454,7 @@ final class ManagerChecks {
             List<String> calls = new ArrayList<>();
             relayed.manager.registerInterposedSynchronization(recorder(calls, "s", () -> { }));
             AtomicInteger requests = new AtomicInteger();
-            relay.hook = (step, path) -> requests.incrementAndGet() == 1 ? 504 : 401;
+            relay.hook = (step, path) -> step.endsWith("POST") ? 0 : requests.incrementAndGet() == 1 ? 504 : 401;
             SystemException e = Checks.fails(SystemException.class, "unknown", relayed.manager::commit);
             Checks.equal(((UnknownException) e.getCause()).id().isPresent(), true);
             Checks.equal(calls, List.of("s", "s " + Status.STATUS_UNKNOWN));
@@ -465,8 +470,9 @@ final class ManagerChecks {
             relay.hook = (step, path) -> step.equals("after PUT") ? 500 : 0;
             relayed.begin();
             Checks.fails(HeuristicMixedException.class, "MixedException", relayed.manager::commit);
+            relayed.manager.setOnePhase(false);
             relayed.manager.begin();
-            relayed.sql("ledger", "SELECT 1");
+            relayed.sql("ledger", "SELECT txid_current()");
             Checks.fails(HeuristicRollbackException.class, "MixedException", relayed.manager::commit);
         });
     }

@@ -7,7 +7,6 @@ import jakarta.transaction.SystemException;
 import java.net.HttpURLConnection;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
-import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -15,7 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
 import javax.transaction.xa.XAResource;
-import org.postgresql.PGConnection;
+import org.postgresql.jdbc.PgConnection;
 
 /** Tests the parts of one-phase commit, readers and savepoints that the conformance suite does not cover. */
 final class OnePhaseChecks {
@@ -35,7 +34,6 @@ final class OnePhaseChecks {
         bank = new Bank(client, Duration.ofHours(1));
         bank.background = steps::add;
         manager = bank.manager;
-        manager.setOnePhase(true);
     }
 
     /** Gives each data source a name from the gateway, however long that takes. */
@@ -99,17 +97,16 @@ final class OnePhaseChecks {
     }
 
     private void withoutWaiting() {
-        check("a commit waits for the databases in any case if a reader precedes a writer", () -> {
+        check("a commit waits for the databases in any case if a branch stays unprepared", () -> {
             manager.setWaitForDatabases(false);
-            for (boolean readsFirst : List.of(false, true)) {
+            for (boolean locks : List.of(false, true)) {
                 id = Bank.newId();
                 manager.begin();
-                bank.sql(readsFirst ? "ledger" : "shop", "SELECT 1");
+                bank.sql("ledger", locks ? "SELECT pg_advisory_xact_lock(1)" : "SELECT 1");
                 write("shop");
-                bank.sql("ledger", "SELECT pg_advisory_xact_lock(1)");
                 manager.operations().put("dc1/unused", "");
                 manager.commit();
-                Checks.equal(relay.lastRequest.contains("\"nowait\":true"), !readsFirst);
+                Checks.equal(relay.lastRequest.contains("\"nowait\":true"), locks);
                 Checks.eventually(() -> Bank.prepared().isEmpty());
             }
         });
@@ -121,7 +118,7 @@ final class OnePhaseChecks {
             bank.sql(name, "/* a comment */ INSERT INTO note VALUES ('" + id + "');");
             Checks.equal(bank.sources.get(name).getConnection().getAutoCommit(), false);
             manager.commit();
-            Checks.equal(count(".*"), Map.of("ledger", 1L, "shop", 3L, "depot", 4L).get(name));
+            Checks.equal(count(".*"), Map.of("ledger", 1L, "shop", 3L, "depot", 3L).get(name));
             expectRowsIn(name);
         });
         check(name + ": a temporary table works, and the rest can still roll back", () -> {
@@ -135,7 +132,7 @@ final class OnePhaseChecks {
             }
             expectRowsIn(name);
         });
-        check(name + ": without the setting, a read-only transaction is prepared only if it writes", () -> {
+        check(name + ": even without direct commits, a read-only transaction is not prepared, and cannot write", () -> {
             manager.setOnePhase(false);
             manager.begin();
             manager.setTransactionReadOnly();
@@ -144,10 +141,9 @@ final class OnePhaseChecks {
             Checks.equal(count("(POST|PUT|.*PREPARE.*)"), 0L);
             manager.begin();
             manager.setTransactionReadOnly();
-            write(name);
-            manager.commit();
-            Checks.equal(count("PUT"), 1L);
-            expectRowsIn(name);
+            Checks.fails(SQLException.class, "", () -> write(name));
+            manager.rollback();
+            expectRowsIn();
         });
         check(name + ": a read-only transaction can commit a key, and leaves its connection writable", () -> {
             manager.begin();
@@ -211,7 +207,7 @@ final class OnePhaseChecks {
         check("a ROLLBACK through the driver is no success", () -> {
             manager.begin();
             write("ledger");
-            ((Connection) bank.sources.get("ledger").getConnection().unwrap(PGConnection.class)).rollback();
+            bank.sources.get("ledger").getConnection().unwrap(PgConnection.class).rollback();
             Checks.fails(HeuristicMixedException.class, "the application ran", manager::commit);
         });
         check("a branch of another role is rolled back at once if a later prepare fails", () -> {

@@ -158,6 +158,7 @@ final class OverlapChecks {
         });
         check("a hidden COMMIT is reported as a mixed outcome", () -> {
             manager.begin();
+            manager.operations().put("dc1/unused", "");
             bank.sources.get("ledger").getConnection().unwrap(org.postgresql.jdbc.PgConnection.class).commit();
             Checks.fails(HeuristicMixedException.class, "the application ran COMMIT", manager::commit);
             Checks.eventually(() -> requests.contains("after PUT"));
@@ -243,50 +244,60 @@ final class OverlapChecks {
         });
     }
 
-    /** Starts with a new manager without a threshold. The member replaces overlap_ms in the gateway's answers. */
-    private void useGateway(String member) {
+    /** Starts with a new manager without a threshold. The gateway gives this distance, and aborts each request. */
+    private void useGateway(int millis, boolean isDistant) {
         useBank(HOUR);
         manager.setOverlapThreshold(null);
-        relay.editAnswer = text -> text.replaceAll("\"overlap_ms\": *\\d+", member);
-        relay.body = "{\"status\": \"aborted\", \"reason\": \"SQL_FAILED\", \"message\": \"injected\"}";
+        relay.editAnswer = text -> text.replaceAll("\"round_trip_ms\": *\\d+", "\"round_trip_ms\": " + millis)
+                .replaceAll("\"distant\": *\\w+", "\"distant\": " + isDistant);
+        relay.body = "{\"status\": \"aborted\", \"reason\": \"SQL_FAILED\", \"message\": \"injected\", \"repeatable\": true}";
         relay.hook = (step, path) -> step.equals("before PUT") ? 409 : 0;
     }
 
-    /** Aborts a transaction whose statements take at least 20 ms, and returns whether it prepared in the background. */
-    private boolean overlaps(long prepareMillis) throws Exception {
-        List<Thread> preparers = new CopyOnWriteArrayList<>();
-        bank.background = step -> {
-            Thread.sleep(10);
-            if (step.matches("before .*PREPARE .*")) {
-                preparers.add(Thread.currentThread());
-                Thread.sleep(prepareMillis);
-            }
-        };
-        Bank.HOOK.set(bank.background);
-        try {
-            manager.begin();
-            bank.sql("ledger", "SELECT 1");
-            Checks.fails(RollbackException.class, "injected", manager::commit);
-        } finally {
-            Bank.HOOK.remove();
-        }
-        return preparers.get(0) != Thread.currentThread();
+    private Void writeRowAndKey() throws SQLException {
+        bank.sql("ledger", "INSERT INTO note VALUES ('" + Bank.newId() + "')");
+        manager.operations().put("dc1/unused", "");
+        return null;
+    }
+
+    /** Aborts a transaction, and returns whether it has prepared in the background. */
+    private boolean overlaps() throws Exception {
+        List<String> steps = new CopyOnWriteArrayList<>();
+        bank.background = steps::add;
+        manager.begin();
+        writeRowAndKey();
+        Checks.fails(RollbackException.class, "injected", manager::commit);
+        return steps.toString().contains("PREPARE TRANSACTION");
     }
 
     private void choice() {
-        check("the manager's threshold takes precedence over the gateway's", () -> {
-            useGateway("\"overlap_ms\": 0");
-            Checks.equal(overlaps(0), true);
-            manager.setOverlapThreshold(Bank.NEVER);
-            Checks.equal(overlaps(0), false);
-            useGateway("\"overlap_ms\": 3600000");
-            Checks.equal(overlaps(0) || overlaps(0), false);
-            manager.setOverlapThreshold(Duration.ZERO);
-            Checks.equal(overlaps(0), true);
+        check("the manager's threshold takes precedence over the gateway's decision", () -> {
+            useGateway(20, true);
+            Checks.equal(overlaps(), true);
+            manager.setOverlapThreshold(Duration.ofMillis(21));
+            Checks.equal(overlaps(), false);
+            useGateway(20, false);
+            Checks.equal(overlaps(), false);
+            manager.setOverlapThreshold(Duration.ofMillis(20));
+            Checks.equal(overlaps(), true);
         });
-        check("it begins with the second transaction, and ends after an abort with a slow prepare", () -> {
-            useGateway("\"overlap_ms\": 10");
-            Checks.equal(List.of(overlaps(0), overlaps(1001), overlaps(0)), List.of(false, true, false));
+        check("after a late prepare, only the later attempts of that call wait for their prepares", () -> {
+            useGateway(20, true);
+            List<String> locks = new CopyOnWriteArrayList<>();
+            bank.background = step -> {
+                if (step.matches("before shop .*XA PREPARE .*")) {
+                    locks.add(step.contains("GET_LOCK") ? "overlaps" : "waits");
+                }
+            };
+            for (int call = 0; call < 2; call++) {
+                Semaphore first = new Semaphore(1);
+                relay.hook = (step, path) -> step.equals("before PUT") && first.tryAcquire() ? 409 : 0;
+                manager.retry(() -> {
+                    bank.sql("shop", "INSERT INTO note VALUES ('" + Bank.newId() + "')");
+                    return writeRowAndKey();
+                });
+            }
+            Checks.equal(locks, List.of("overlaps", "waits", "overlaps", "waits"));
         });
         check("with a chosen id, the databases prepare at the same time, and before the request", () -> {
             CountDownLatch together = new CountDownLatch(Bank.POOLS.size());

@@ -49,6 +49,7 @@ final class RoundTripChecks {
                 String id = Bank.newId();
                 rival.setAutoCommit(false);
                 rival.createStatement().execute("INSERT INTO note VALUES ('" + id + "')");
+                manager.setOnePhase(false);
                 manager.begin();
                 manager.setTransactionIsolation(Connection.TRANSACTION_READ_UNCOMMITTED);
                 bank.sql("shop", "INSERT INTO note VALUES ('" + Bank.newId() + "')");
@@ -81,7 +82,6 @@ final class RoundTripChecks {
 
     private void compoundBegin() throws Exception {
         manager.setOverlapThreshold(Duration.ZERO);
-        manager.setOnePhase(true);
         String id = Bank.newId();
         String query = "SELECT id FROM note WHERE id = '" + id + "'";
         try (Connection rival = Bank.POOLS.get("shop").getConnection()) {
@@ -99,7 +99,6 @@ final class RoundTripChecks {
     }
 
     private void expectSeen(Write write) throws Exception {
-        manager.setOnePhase(true);
         manager.begin();
         write.run(bank.sources.get("ledger").getConnection().createStatement(),
                 "INSERT INTO note VALUES ('" + Bank.newId() + "')");

@@ -1,8 +1,12 @@
+import static org.springframework.transaction.TransactionDefinition.PROPAGATION_NESTED;
 import static org.springframework.transaction.TransactionDefinition.PROPAGATION_NOT_SUPPORTED;
 import static org.springframework.transaction.TransactionDefinition.PROPAGATION_REQUIRED;
 import static org.springframework.transaction.TransactionDefinition.PROPAGATION_REQUIRES_NEW;
 
 import assent.client.AssentClient;
+import assent.client.Operations;
+import assent.client.RefusedException;
+import assent.jta.AssentTransactionManager;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.ArrayList;
@@ -56,11 +60,8 @@ final class SpringConnections {
             checks.routes();
             checks.ownConnections();
             checks.failingHook();
-        }
-        try (SpringApp started = new SpringApp().option("--assent.one-phase=false").start()) {
-            sequence(started);
-            SpringApp.check("without one-phase, a direct connection that turns auto-commit off stays in the transaction",
-                    id -> started.commit(() -> insert(started.source("shop"), false, id).close()), "shop");
+            checks.keys();
+            sequence(app);
         }
         unknownOutcome();
     }
@@ -114,7 +115,7 @@ final class SpringConnections {
 
     /** Spring Batch takes its ids in MySQL from this class, which commits on a connection of its own. */
     private static void sequence(SpringApp app) {
-        SpringApp.check("without one-phase, a sequence in a table commits by itself", id -> {
+        SpringApp.check("a sequence in a table commits by itself", id -> {
             app.jdbc("shop").execute("CREATE OR REPLACE TABLE counter AS SELECT 0 AS n");
             MySQLMaxValueIncrementer sequence = new MySQLMaxValueIncrementer(app.source("shop"), "counter", "n");
             Checks.Body work = () -> {
@@ -132,22 +133,30 @@ final class SpringConnections {
         DataSource ledger = app.source("dataSource");
         SpringApp.check("a direct connection that leaves auto-commit alone belongs to the transaction",
                 id -> app.undo(() -> Bank.execute(ledger, "INSERT INTO note VALUES ('" + id + "')")));
-        SpringApp.check("a direct connection's uncommitted writes roll the transaction back", id ->
-                Checks.fails(UnexpectedRollbackException.class, "has not ended it", () -> app.commit(() -> {
+        SpringApp.check("so does one that only turns auto-commit off", id -> {
+            app.undo(() -> insert(ledger, false, id).close());
+            app.commit(() -> insert(ledger, false, id).close());
+        }, "ledger");
+        SpringApp.check("a direct connection cannot commit a write by itself, even if the error is caught", id -> {
+            for (Checks.Body own : List.<Checks.Body>of(() -> insert(ledger, true, id),
+                    () -> insert(ledger, false, id).commit(), () -> insert(ledger, false, id).rollback())) {
+                Checks.fails(RuntimeException.class, "NOT_SUPPORTED", () -> app.commit(() -> {
                     app.write("shop", id);
-                    insert(ledger, false, id).close();
-                })));
-        SpringApp.check("a direct connection that relies on the reported auto-commit mode can only read", id -> {
-            AtomicInteger queries = new AtomicInteger();
-            Checks.fails(RuntimeException.class, "it is unclear", () -> app.commit(() -> {
-                Connection connection = ledger.getConnection();
-                Checks.equal(connection.getAutoCommit(), true);
-                connection.createStatement().execute("SELECT 1");
-                queries.incrementAndGet();
-                connection.createStatement().execute("INSERT INTO note VALUES ('" + id + "')");
-            }));
-            Checks.equal(queries.get(), 1);
+                    Checks.fails(SQLException.class, "NOT_SUPPORTED", own);
+                }));
+            }
         });
+        SpringApp.check("with the propagation NOT_SUPPORTED, it can", id -> app.undo(() -> SpringApp.in(app.manager(),
+                PROPAGATION_NOT_SUPPORTED, false, () -> insert(ledger, true, id).close())), "ledger");
+        SpringApp.check("a direct connection can end a transaction of its own that has only read", id -> app.commit(() -> {
+            app.write("dataSource", id);
+            try (Connection connection = ledger.getConnection()) {
+                connection.setAutoCommit(false);
+                connection.createStatement().execute("SELECT 1");
+                connection.rollback();
+                connection.setAutoCommit(true);
+            }
+        }), "ledger");
         SpringApp.check("a connection that Spring holds cannot commit early, even behind a wrapper", id -> {
             for (DataSource source : List.of(ledger, new DelegatingDataSource(ledger))) {
                 Checks.fails(UnexpectedRollbackException.class, "cannot commit or roll back", () -> app.commit(() -> {
@@ -174,6 +183,30 @@ final class SpringConnections {
                             () -> app.commit(() -> app.write("dataSource", id)));
                     SpringApp.in(app.manager(), PROPAGATION_REQUIRES_NEW, false, () -> app.write("dataSource", id));
                 }), "ledger");
+    }
+
+    private void keys() {
+        AssentTransactionManager manager = app.beans.getBean(AssentTransactionManager.class);
+        SpringApp.check("keys commit by themselves only outside the transaction", id -> {
+            Checks.Body put = () -> Bank.CLIENT.commit(new Operations().put("dc1/" + id, ""));
+            Checks.fails(RefusedException.class, "NOT_SUPPORTED", () -> app.commit(put));
+            Checks.equal(Bank.CLIENT.get("dc1/" + id).isPresent(), false);
+            app.undo(() -> SpringApp.in(app.manager(), PROPAGATION_NOT_SUPPORTED, false, put));
+            Checks.equal(Bank.CLIENT.get("dc1/" + id).isPresent(), true);
+        });
+        SpringApp.check("a nested transaction of Assent's manager or of a library's undoes its keys", id -> {
+            app.commit(() -> {
+                for (var nesting : List.of(app.manager(), new JdbcTransactionManager(app.source("shop")))) {
+                    Checks.fails(ArithmeticException.class, "", () -> SpringApp.in(nesting, PROPAGATION_NESTED, false, () -> {
+                        app.write("shop", id);
+                        manager.operations().put("dc1/" + id, "");
+                        throw new ArithmeticException();
+                    }));
+                }
+                app.write("dataSource", id);
+            });
+            Checks.equal(Bank.CLIENT.get("dc1/" + id).isPresent(), false);
+        }, "ledger");
     }
 
     private void failingHook() {

@@ -71,10 +71,6 @@ final class SpringDifferential {
             locks(app, "ledger", "shop");
             locks(app, "shop", "ledger");
         }
-        try (SpringApp app = new SpringApp().option("--assent.one-phase=false").start()) {
-            compare("two databases, without one-phase", plain("ledger"), assent(app, null, "dataSource", "shop"),
-                    "PERSIST LIBRARY_BLOCK SQL_ERROR READ READ_ONLY_BLOCK COMMIT_ERROR SAVEPOINT");
-        }
     }
 
     /** Without Assent, each database has a manager of its own, and the inner transaction commits first. */

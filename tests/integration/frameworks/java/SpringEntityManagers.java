@@ -17,31 +17,30 @@ import org.springframework.transaction.support.TransactionTemplate;
 /** Compares what an entity manager of the application's own stores inside a transaction, with and without Assent. */
 final class SpringEntityManagers {
     /** Each outcome is for an outer transaction that commits, and for one that rolls back. */
-    private record Program(String name, BiConsumer<EntityManager, String> body, String plain, String onePhase,
-            String jta) {
+    private record Program(String name, BiConsumer<EntityManager, String> body, String plain, String assent) {
     }
 
     private static final String REFUSED = "refused refused";
     private static final List<Program> PROGRAMS = List.of(
             new Program("persists in its own transaction",
-                    inOwnTransaction(SpringEntityManagers::persist), "stored stored", REFUSED, REFUSED),
+                    inOwnTransaction(SpringEntityManagers::persist), "stored stored", REFUSED),
             new Program("runs an update in its own transaction", inOwnTransaction((entities, id) ->
                     entities.createNativeQuery("INSERT INTO note VALUES ('" + id + "')").executeUpdate()),
-                    "stored stored", REFUSED, REFUSED),
+                    "stored stored", REFUSED),
             new Program("reads in its own transaction",
                     inOwnTransaction((entities, id) -> entities.find(SpringApp.Note.class, id)),
-                    "absent absent", "absent absent", "absent absent"),
+                    "absent absent", "absent absent"),
             new Program("joins", (entities, id) -> {
                 entities.joinTransaction();
                 persist(entities, id);
-            }, "stored absent", "stored absent", "stored absent"),
+            }, "stored absent", "stored absent"),
             new Program("persists without a transaction",
-                    SpringEntityManagers::persist, "absent absent", "stored absent", "stored absent"),
+                    SpringEntityManagers::persist, "absent absent", "stored absent"),
             new Program("runs an update without a transaction", (entities, id) ->
                     entities.createNativeQuery("INSERT INTO note VALUES (?)").setParameter(1, id).executeUpdate(),
-                    "fails fails", "stored absent", "stored absent"),
+                    "fails fails", "stored absent"),
             new Program("merges without a transaction", (entities, id) -> entities.merge(SpringApp.Note.of(id)),
-                    "absent absent", "refused absent", "stored absent"));
+                    "absent absent", "refused absent"));
     /** Without Assent, each of these stores its note even if the enclosing transaction rolls back. */
     private static final Map<String, BiConsumer<SessionFactory, String>> SESSIONS = Map.of(
             "withOptions()", (factory, id) -> {
@@ -80,23 +79,20 @@ final class SpringEntityManagers {
                 SpringApp.newUnit(Bank.POOLS.get("ledger"), Map.of(), SpringApp.Note.class);
         plain.afterPropertiesSet();
         PlatformTransactionManager local = new JpaTransactionManager(plain.getObject());
-        try (SpringApp onePhase = new SpringApp().unit("unit", "dataSource", Map::of).start();
-                SpringApp jta = new SpringApp().unit("unit", "dataSource", Map::of).option("--assent.one-phase=false")
-                        .start()) {
+        try (SpringApp app = new SpringApp().unit("unit", "dataSource", Map::of).start()) {
             for (Program program : PROGRAMS) {
                 SpringApp.check("inside a transaction, an entity manager that " + program.name
                         + " keeps its meaning or is refused", id -> {
                     Checks.equal(outcomes(program, local, plain.getObject()), program.plain);
-                    Checks.equal(outcomes(program, onePhase.manager(), onePhase.factory("unit")), program.onePhase);
-                    Checks.equal(outcomes(program, jta.manager(), jta.factory("unit")), program.jta);
+                    Checks.equal(outcomes(program, app.manager(), app.factory("unit")), program.assent);
                 });
             }
             SpringApp.check("a session, or an entity manager from the factory bean itself, is refused likewise", id -> {
                 EntityManagerFactory factory =
-                        jta.beans.getBean("&unit", LocalContainerEntityManagerFactoryBean.class).getObject();
-                Checks.equal(outcomes(PROGRAMS.get(0), jta.manager(), factory), REFUSED);
-                Checks.fails(RuntimeException.class, "REQUIRES_NEW", () -> jta.commit(() -> {
-                    try (Session session = jta.factory("unit").unwrap(SessionFactory.class).openSession()) {
+                        app.beans.getBean("&unit", LocalContainerEntityManagerFactoryBean.class).getObject();
+                Checks.equal(outcomes(PROGRAMS.get(0), app.manager(), factory), REFUSED);
+                Checks.fails(RuntimeException.class, "REQUIRES_NEW", () -> app.commit(() -> {
+                    try (Session session = app.factory("unit").unwrap(SessionFactory.class).openSession()) {
                         Transaction own = session.beginTransaction();
                         persist(session, id);
                         own.commit();
@@ -111,20 +107,20 @@ final class SpringEntityManagers {
                     status.setRollbackOnly();
                 });
                 SpringApp.expect(kept, "ledger");
-                SessionFactory factory = onePhase.factory("unit").unwrap(SessionFactory.class);
-                Checks.fails(RuntimeException.class, "REQUIRES_NEW", () -> onePhase.commit(() -> body.accept(factory, id)));
+                SessionFactory factory = app.factory("unit").unwrap(SessionFactory.class);
+                Checks.fails(RuntimeException.class, "REQUIRES_NEW", () -> app.commit(() -> body.accept(factory, id)));
                 body.accept(factory, id);
             }, "ledger"));
             SpringApp.check("the shared entity manager that Spring offers has the transaction's entities",
-                    id -> onePhase.undo(() -> {
+                    id -> app.undo(() -> {
                 SpringApp.Note note = SpringApp.Note.of(id);
-                onePhase.entities("unit").persist(note);
-                Checks.equal(onePhase.beans.getBean(EntityManager.class).contains(note), true);
+                app.entities("unit").persist(note);
+                Checks.equal(app.beans.getBean(EntityManager.class).contains(note), true);
             }));
             SpringApp.check("Spring Data, which unwraps the factory in a loop, recognizes Hibernate", id -> {
-                EntityManagerFactory factory = jta.factory("unit");
+                EntityManagerFactory factory = app.factory("unit");
                 Checks.equal(factory.unwrap(EntityManagerFactory.class) == factory, false);
-                Checks.equal(PersistenceProvider.fromEntityManager(jta.entities("unit")), PersistenceProvider.HIBERNATE);
+                Checks.equal(PersistenceProvider.fromEntityManager(app.entities("unit")), PersistenceProvider.HIBERNATE);
                 try (EntityManager own = factory.createEntityManager()) {
                     Checks.equal(PersistenceProvider.fromEntityManager(own), PersistenceProvider.HIBERNATE);
                 }

@@ -1,3 +1,4 @@
+import assent.jta.AssentTransactionManager;
 import jakarta.persistence.LockModeType;
 import jakarta.persistence.PersistenceException;
 import java.sql.Connection;
@@ -21,8 +22,9 @@ final class SpringFailedReads {
             SpringApp.check("JPA: find() reports a deadlock", id -> findDeadlocks(app, id), "shop");
         }
         try (SpringApp app = new SpringApp().unit("unit", "shop", Map::of)
-                .option("--assent.one-phase=false").option("--assent.data-sources.shop=missing").start()) {
-            SpringApp.check("JPA: find() reports a refused branch", id -> findFails(app, id, () -> { }), "shop");
+                .option("--assent.data-sources.shop=missing").start()) {
+            SpringApp.check("JPA: find() reports a refused branch", id -> findFails(app, id,
+                    () -> app.beans.getBean(AssentTransactionManager.class).operations().put("dc1/unused", "")), "shop");
         }
     }
 

@@ -9,6 +9,7 @@ import java.util.Enumeration;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Semaphore;
 import java.util.stream.IntStream;
 import javax.sql.DataSource;
 import org.apache.activemq.artemis.api.core.ActiveMQNotConnectedException;
@@ -18,6 +19,7 @@ import org.springframework.boot.artemis.autoconfigure.ArtemisAutoConfiguration;
 import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
 import org.springframework.boot.builder.SpringApplicationBuilder;
 import org.springframework.boot.jms.XAConnectionFactoryWrapper;
+import org.springframework.boot.jms.autoconfigure.JmsAutoConfiguration;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jms.JmsException;
@@ -32,7 +34,7 @@ import org.springframework.transaction.support.TransactionTemplate;
 
 /** Tests the starter with ActiveMQ Artemis. As a program, it is an instance of an application that only recovers. */
 final class SpringJms {
-    @ImportAutoConfiguration({AssentAutoConfiguration.class, ArtemisAutoConfiguration.class})
+    @ImportAutoConfiguration({AssentAutoConfiguration.class, ArtemisAutoConfiguration.class, JmsAutoConfiguration.class})
     static class JmsOnly {
     }
 
@@ -117,9 +119,9 @@ final class SpringJms {
         Checks.check("JMS: twelve concurrent listeners lose no message when they roll back", this::listeners);
         Checks.check("JMS: after a timeout nothing is sent, and the session returns to the pool", this::timeout);
         Checks.check("JMS: a broken connection rolls back, and is replaced", this::brokenConnection);
+        Checks.check("JMS: a listener on an excluded factory gets its message again after a failure", this::excluded);
         Checks.check("JMS: a factory that is neither enlisted nor excluded, or a second broker, is refused", () -> {
             Checks.fails(RuntimeException.class, "set assent.jms.recovery-prefix", SpringJms::start);
-            start("--assent.jms.excluded-connection-factories=jmsConnectionFactory").close();
             Checks.fails(IllegalStateException.class, "only one",
                     () -> context.getBean(XAConnectionFactoryWrapper.class).wrapConnectionFactory(Broker.FACTORY));
         });
@@ -164,6 +166,28 @@ final class SpringJms {
         container.shutdown();
         expect("replies", bodies);
         Checks.equal(messages("requests"), List.of());
+    }
+
+    private void excluded() throws Exception {
+        Semaphore deliveries = new Semaphore(0);
+        Semaphore first = new Semaphore(1);
+        SimpleJmsListenerEndpoint endpoint = new SimpleJmsListenerEndpoint();
+        endpoint.setDestination("excluded");
+        endpoint.setMessageListener(message -> {
+            deliveries.release();
+            if (first.tryAcquire()) {
+                throw new IllegalStateException("the first delivery fails");
+            }
+        });
+        jms.convertAndSend("excluded", "once");
+        try (ConfigurableApplicationContext other = start("--assent.jms.excluded-connection-factories=jmsConnectionFactory")) {
+            DefaultMessageListenerContainer container =
+                    other.getBean(DefaultJmsListenerContainerFactory.class).createListenerContainer(endpoint);
+            container.afterPropertiesSet();
+            container.start();
+            deliveries.acquire(2);
+            container.shutdown();
+        }
     }
 
     /** See https://github.com/frankframework/frankframework/issues/4508. */

@@ -12,7 +12,6 @@ import jakarta.persistence.GenerationType;
 import jakarta.persistence.Id;
 import jakarta.transaction.Status;
 import jakarta.transaction.Synchronization;
-import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.locks.LockSupport;
@@ -28,6 +27,7 @@ import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.orm.jpa.persistenceunit.PersistenceManagedTypes;
 import org.springframework.transaction.PlatformTransactionManager;
+import org.springframework.transaction.TransactionTimedOutException;
 import org.springframework.transaction.UnexpectedRollbackException;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
@@ -138,7 +138,7 @@ final class SpringReports {
             }
             for (JdbcTemplate jdbc : List.of(ledger, shop)) {
                 Checks.fails(RuntimeException.class, "", () -> jdbc.update("INSERT INTO note VALUES ('late')"));
-                Checks.fails(SQLException.class, "timed out", () -> jdbc.getDataSource().getConnection());
+                Checks.fails(TransactionTimedOutException.class, "timed out", () -> jdbc.getDataSource().getConnection());
             }
             throw new ArithmeticException("the method's own exception");
         }));
@@ -253,6 +253,9 @@ final class SpringReports {
             EntityManager entities = createSharedEntityManager(tickets.getBean(EntityManagerFactory.class));
             for (boolean commit : new boolean[] {false, true}) {
                 tickets.getBean(TransactionTemplate.class).executeWithoutResult(status -> {
+                    if (!commit) { // The generator also works inside a test's transaction.
+                        tickets.getBean(AssentTransactionManager.class).setTransactionForTest(IllegalStateException::new);
+                    }
                     entities.persist(new Ticket());
                     entities.flush();
                     if (!commit) {

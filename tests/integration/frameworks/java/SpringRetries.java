@@ -6,7 +6,6 @@ import java.util.Map;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.FutureTask;
 import org.springframework.dao.TransientDataAccessException;
-import org.springframework.jdbc.CannotGetJdbcConnectionException;
 import org.springframework.transaction.UnexpectedRollbackException;
 
 /** Tests that Spring's retry support can recognize the failures after which a transaction may succeed. */
@@ -26,7 +25,7 @@ final class SpringRetries {
                     id -> deadlock(started, id), "ledger", "shop");
             SpringApp.check("a refused branch or commit has a transient cause, and a failed check has none", id -> {
                 relay.hook = (step, path) -> step.equals("before POST") ? 429 : 0;
-                Checks.fails(CannotGetJdbcConnectionException.class, TRANSIENT, () -> app.commit(() -> app.write("shop", id)));
+                Checks.fails(UnexpectedRollbackException.class, TRANSIENT, () -> app.commit(() -> app.write("shop", id)));
                 relay.hook = (step, path) -> step.equals("before PUT") ? 429 : 0;
                 Checks.fails(UnexpectedRollbackException.class, TRANSIENT, () -> app.commit(() -> app.write("shop", id)));
                 relay.hook = Relay.NONE;

@@ -1,3 +1,5 @@
+import static org.springframework.transaction.TransactionDefinition.PROPAGATION_NOT_SUPPORTED;
+
 import jakarta.persistence.EntityManager;
 import java.sql.Connection;
 import java.sql.SQLException;
@@ -68,7 +70,8 @@ final class SpringRun {
             case LIBRARY_BLOCK -> block(step, new JdbcTransactionManager(source));
             case HOOK -> TransactionSynchronizationManager.registerSynchronization(new Hook(step, status));
             case SAVEPOINT -> savepoint(step, status);
-            case OWN_CONNECTION -> ownConnection(step, source);
+            case OWN_CONNECTION -> SpringApp.in(new JdbcTransactionManager(source), PROPAGATION_NOT_SUPPORTED, false,
+                    () -> ownConnection(step, source)); // Inside the transaction, Assent would refuse its commit.
             case DRIVER_BEGIN, DRIVER_SAVEPOINT -> jdbc.execute((ConnectionCallback<Object>) connection -> {
                 trace.add(step.number() + " has auto-commit " + connection.getAutoCommit());
                 if (inTransaction) {

@@ -1,9 +1,13 @@
+import static org.springframework.transaction.TransactionDefinition.PROPAGATION_REQUIRES_NEW;
+
 import assent.jta.AlreadyCommittedException;
 import assent.jta.AssentTransactionManager;
 import jakarta.transaction.NotSupportedException;
 import jakarta.transaction.RollbackException;
 import java.lang.reflect.Method;
 import java.util.List;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executors;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.test.context.SpringBootTest;
 import org.springframework.dao.DuplicateKeyException;
@@ -69,6 +73,20 @@ final class SpringTests {
                 }
             }
         });
+        app.check("no other transaction can commit a write while a test's transaction is open", () -> {
+            Method method = SpringTests.class.getMethod("transactionalTest");
+            tests.beforeTestMethod(this, method);
+            try {
+                Checks.fails(RuntimeException.class, "a test's transaction is open",
+                        () -> app.in(PROPAGATION_REQUIRES_NEW, () -> app.add("a")));
+                Checks.fails(ExecutionException.class, "a test's transaction is open",
+                        LockChecks.start(Executors.callable(() -> app.commit(() -> app.add("b"))))::get);
+                app.in(PROPAGATION_REQUIRES_NEW, () -> app.jdbc.execute("SELECT 1"));
+            } finally {
+                tests.afterTestMethod(this, method, null);
+            }
+            app.commit(() -> app.add("c"));
+        }, "c");
         app.check("a test that commits its transaction also commits the id", () -> {
             Method method = SpringTests.class.getMethod("transactionalTest");
             String order = Bank.newId();

@@ -7,8 +7,12 @@ import assent.jta.XaRecovery;
 import jakarta.transaction.RollbackException;
 import jakarta.transaction.SystemException;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Stream;
+import javax.transaction.xa.XAResource;
+import javax.transaction.xa.Xid;
 
 /** Tests how the decision in Assent and recovery affect XAResources. XaSuite tests the errors of resources. */
 final class XaChecks {
@@ -143,6 +147,38 @@ final class XaChecks {
                 test.expectCalls("prepare commit rollback", "prepare commit rollback");
             });
         }
+        Checks.check("XA: without a key, recovery rolls back a branch of 0.6.0, but not one of another cluster", () -> {
+            XaChecks test = unfinished(Bank.newId());
+            Xid own = test.a.recover(XAResource.TMSTARTRSCAN)[0];
+            test.replaceDecision("");
+            FakeResource shared = new FakeResource();
+            for (String qualifier : List.of("0", "0@0123456789abcdef")) {
+                Xid id = new FakeResource.ForeignId(own.getFormatId(), own.getGlobalTransactionId(), qualifier.getBytes());
+                shared.start(id, XAResource.TMNOFLAGS);
+                shared.end(id, XAResource.TMSUCCESS);
+                shared.prepare(id);
+            }
+            recovery(Bank.CLIENT, test.prefix, Map.of("a", shared)).recover();
+            Checks.equal(Stream.of(shared.recover(XAResource.TMSTARTRSCAN)).map(id -> new String(id.getBranchQualifier()))
+                    .toList(), List.of("0@0123456789abcdef"));
+            String cluster = Bank.CLIENT.newBranch("ledger", Bank.PATIENT).name().split("-")[1];
+            Checks.equal(new String(own.getBranchQualifier()), "0@" + cluster);
+        });
+        Checks.check("XA: recovery commits a decided branch of 0.6.0", () -> {
+            XaChecks test = unfinished(null);
+            Xid own = test.a.recover(XAResource.TMSTARTRSCAN)[0];
+            test.replaceDecision("committed " + System.currentTimeMillis() + " a:0");
+            FakeResource stored = new FakeResource();
+            Xid id = new FakeResource.ForeignId(own.getFormatId(), own.getGlobalTransactionId(), "0".getBytes());
+            stored.start(id, XAResource.TMNOFLAGS);
+            stored.end(id, XAResource.TMSUCCESS);
+            stored.prepare(id);
+            Checks.eventually(() -> {
+                recovery(Bank.CLIENT, test.prefix, Map.of("a", stored)).recover();
+                return test.decisions() == 0;
+            });
+            Checks.equal(stored.committed, true);
+        });
         Checks.check("XA: the outcome of the id replaces a lost decision", () -> {
             XaChecks test = unfinished(null);
             test.replaceDecision("");

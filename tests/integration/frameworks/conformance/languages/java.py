@@ -2,7 +2,8 @@
 
 import os
 
-CONNECTOR_J = "joined-begin asks-read-only" + " switching" * ("allowMultiQueries" not in os.environ.get("DATABASES", ""))
+CONNECTOR_J = "joined-begin asks-read-only" + " switching switches-early" * (
+    "allowMultiQueries" not in os.environ.get("DATABASES", ""))
 DRIVERS = {
     "jta": "bypass hook robust native quiet schema elsewhere id joins locked-out first-use crowded single-statements "
            f"escape {CONNECTOR_J}",

@@ -42,11 +42,12 @@ import org.springframework.orm.jpa.LocalContainerEntityManagerFactoryBean;
 import org.springframework.orm.jpa.persistenceunit.PersistenceManagedTypes;
 import org.springframework.orm.jpa.vendor.EclipseLinkJpaVendorAdapter;
 import org.springframework.retry.support.RetryTemplate;
+import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.UnexpectedRollbackException;
 import org.springframework.transaction.event.TransactionPhase;
 import org.springframework.transaction.event.TransactionalEventListener;
 
-/** Tests widely used transaction-aware libraries, with transactions that commit in two databases. Argument: ONE_PHASE */
+/** Tests widely used transaction-aware libraries, with transactions that commit in two databases. */
 final class AddOns {
     @Entity(name = "memo")
     @Audited
@@ -109,7 +110,7 @@ final class AddOns {
 
     public static void main(String[] args) throws Exception {
         AddOns checks = new AddOns();
-        SpringApp app = checks.app.option("--assent.one-phase=" + args[0]);
+        SpringApp app = checks.app;
         for (String option : List.of("jpa.hibernate.ddl-auto=update",
                 "jpa.properties.hibernate.cache.region.factory_class=jcache",
                 "jpa.properties.hibernate.javax.cache.missing_cache_strategy=create", "quartz.job-store-type=jdbc",
@@ -213,11 +214,15 @@ final class AddOns {
             app.beans.getBean(DSLContext.class).execute("INSERT INTO note VALUES (?)", id);
             app.write("shop", id);
         }), "ledger", "shop");
-        SpringApp.check("jOOQ's own transaction on a data source commits by itself", id -> app.undo(() -> {
-            app.write("shop", id);
-            DSL.using(app.source("dataSource"), SQLDialect.POSTGRES)
+        SpringApp.check("jOOQ's own transaction on a data source commits only outside Spring's", id -> {
+            Checks.Body own = () -> DSL.using(app.source("dataSource"), SQLDialect.POSTGRES)
                     .transaction(inner -> inner.dsl().execute("INSERT INTO note VALUES (?)", id));
-        }), "ledger");
+            Checks.fails(RuntimeException.class, "NOT_SUPPORTED", () -> app.commit(own));
+            app.undo(() -> {
+                app.write("shop", id);
+                SpringApp.in(app.manager(), TransactionDefinition.PROPAGATION_NOT_SUPPORTED, false, own);
+            });
+        }, "ledger");
     }
 
     private void schedulers() {

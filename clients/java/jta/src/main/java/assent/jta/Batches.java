@@ -6,7 +6,7 @@ import java.sql.SQLException;
 
 /**
  * Whether a connection can send several statements to MySQL in one request. The server stops at the first error. Unless
- * the application has allowed that, it is on only while no text of the application with a semicolon can be sent.
+ * the application has allowed that, it is on only while no text of the application that may have several can be sent.
  */
 final class Batches {
     private static final String MYSQL = "com.mysql.cj.jdbc.JdbcConnection";

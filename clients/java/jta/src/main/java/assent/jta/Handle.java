@@ -215,7 +215,7 @@ final class Handle {
                         || command != null && TransactionControl.needsWatch(command)) {
                     session.watch();
                 }
-                if (name.equals("unwrap") || first instanceof String text && text.indexOf(';') >= 0
+                if (name.equals("unwrap") || first instanceof String text && TransactionControl.mayHaveSeveral(text)
                         || target instanceof DatabaseMetaData && method.getReturnType() == ResultSet.class) {
                     session.forbidBatches();
                 }

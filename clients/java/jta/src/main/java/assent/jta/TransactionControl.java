@@ -7,7 +7,8 @@ import java.util.regex.Pattern;
 /** Finds the commands in a string of SQL that would end a branch, or that concern savepoints. */
 final class TransactionControl {
     private static final String[] PLAIN = {"select", "insert", "update", "delete", "merge", "with"};
-    private static final Pattern NEEDS_WATCH = Pattern.compile("(?i);\\s*\\S|SAVEPOINT");
+    private static final Pattern SEVERAL = Pattern.compile(";\\s*\\S");
+    private static final Pattern SAVEPOINT = Pattern.compile("(?i)SAVEPOINT");
     private static final Pattern MAY_USE_SAVEPOINT = Pattern.compile("(?i)SAVEPOINT|ROLLBACK|RELEASE");
     private static final Pattern MAY_END = Pattern.compile("(?i)\\b(COMMIT|END|ABORT|PREPARE|ROLLBACK)\\b");
     private static final Pattern ENDS = Pattern.compile("(?i)(^|;)\\s*(COMMIT|END|ABORT|XA"
@@ -36,9 +37,13 @@ final class TransactionControl {
         return false;
     }
 
-    /** Returns whether the string may set a savepoint, or may have several commands that the server splits otherwise. */
+    /** Returns false if the string has at most one command, however the server reads its quotes. */
+    static boolean mayHaveSeveral(String sql) {
+        return sql.indexOf(';') >= 0 && SEVERAL.matcher(sql).find();
+    }
+
     static boolean needsWatch(String sql) {
-        return NEEDS_WATCH.matcher(sql).find();
+        return mayHaveSeveral(sql) || SAVEPOINT.matcher(sql).find();
     }
 
     /** MariaDB and MySQL reject such a command in any position, so there this only improves the usual error. */
