@@ -59,7 +59,8 @@ def excess_trips(relay, new_trial, modes, servers):
         budget -= "pair" in modes and "late-begins" not in trial.traits  # The two begins share a round trip.
         switch = "depot" in servers and "switching" in trial.traits
         budget += switch + ("depot" in servers and "asks-read-only" in trial.traits)
-        locked = rounds.since(trial.id) - (parses and "shop" not in servers) - switch
+        locked = rounds.since(trial.id) - (parses and "shop" not in servers)
+        locked -= switch and "switches-early" not in trial.traits
         if faults or rounds.count <= budget and locked == 2:
             return faults
     return [f"{rounds.count} round trips to {servers}: {[(n, text[:70]) for n, text in rounds.requests]}"]

@@ -16,6 +16,7 @@ These traits change the round trips to a distant database:
   parsing         A new statement needs a request of its own in PostgreSQL, with or without Assent.
   asks-read-only  MySQL's driver asks whether the session is read-only before a write, with or without Assent.
   switching       Without its option, the driver needs a request to allow several statements in MySQL.
+  switches-early  The package sends that request before the begin, and thus before any row is locked.
 
 The other traits name optional steps."""
 
