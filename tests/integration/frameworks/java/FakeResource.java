@@ -25,6 +25,8 @@ final class FakeResource implements XAResource {
         Xid id;
         State state;
         int heuristic;
+        /** Whether another resource of the same resource manager prepares and finishes it. */
+        boolean isJoined;
     }
 
     /** Each entry makes the next call of that method fail. A value is a constant of XAException, or a class name. */
@@ -57,6 +59,7 @@ final class FakeResource implements XAResource {
         int code = nextError(flag == TMRESUME ? "resume" : "start");
         if (code == XA_OK || code == XAER_DUPID || code >= XA_RBBASE) {
             branch.id = id;
+            branch.isJoined = flag == TMJOIN && identity != this;
             branch.state = code == XA_OK ? State.ACTIVE : code == XAER_DUPID ? State.FOREIGN : State.ROLLBACK_ONLY;
             branches.put(key(id), branch);
         }
@@ -74,6 +77,9 @@ final class FakeResource implements XAResource {
         }
         fail(flag == TMSUSPEND ? "suspend" : "end", branch);
         branch.state = flag == TMSUSPEND ? State.SUSPENDED : flag == TMFAIL ? State.ROLLBACK_ONLY : State.IDLE;
+        if (branch.isJoined && branch.state == State.IDLE) {
+            branches.remove(key(id));
+        }
     }
 
     @Override

@@ -23,6 +23,7 @@ import org.springframework.boot.builder.SpringApplicationBuilder;
 import org.springframework.boot.data.jpa.autoconfigure.DataJpaRepositoriesAutoConfiguration;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
+import org.springframework.dao.DataAccessException;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.orm.jpa.persistenceunit.PersistenceManagedTypes;
@@ -193,7 +194,7 @@ final class SpringReports {
     private void lostConnections() throws Exception {
         for (String database : List.of("ledger", second)) {
             JdbcTemplate killer = new JdbcTemplate(Bank.POOLS.get(database));
-            Checks.fails(UnexpectedRollbackException.class, "", () -> required.executeWithoutResult(status -> {
+            Checks.fails(DataAccessException.class, "JDBC commit", () -> required.executeWithoutResult(status -> {
                 write("lost");
                 killer.execute(database.equals("ledger")
                         ? "SELECT pg_terminate_backend(" + ledger.queryForObject("SELECT pg_backend_pid()", Long.class)

@@ -70,8 +70,10 @@ final class SpringRun {
             case LIBRARY_BLOCK -> block(step, new JdbcTransactionManager(source));
             case HOOK -> TransactionSynchronizationManager.registerSynchronization(new Hook(step, status));
             case SAVEPOINT -> savepoint(step, status);
-            case OWN_CONNECTION -> SpringApp.in(new JdbcTransactionManager(source), PROPAGATION_NOT_SUPPORTED, false,
-                    () -> ownConnection(step, source)); // Inside the transaction, Assent would refuse its commit.
+            // Inside the transaction, Assent would refuse its commit.
+            case OWN_CONNECTION -> SpringApp.in(
+                    target.entities == null ? new JdbcTransactionManager(source) : target.manager,
+                    PROPAGATION_NOT_SUPPORTED, false, () -> ownConnection(step, source));
             case DRIVER_BEGIN, DRIVER_SAVEPOINT -> jdbc.execute((ConnectionCallback<Object>) connection -> {
                 trace.add(step.number() + " has auto-commit " + connection.getAutoCommit());
                 if (inTransaction) {

@@ -143,7 +143,7 @@ final class XaCases {
         add(group, both + "a.delist commit", "ok", done, "ab");
         add(group, both + "a.delist a.enlist commit", "ok", done, "ab");
         add(group, both + "a.enlist commit", "ok", done, "ab");
-        add(group, "sameManager " + both + "commit", "ok", done, "ab");
+        add(group, "sameManager " + both + "commit", "ok", done, "a"); // The branch includes the work of b.
         each("XA_RBROLLBACK XAER_RMFAIL", group, "a.suspend=? " + both + "a.delistSuspend commit",
                 "a.delistSuspend:SystemException " + ABORT, "ROLLEDBACK", "");
         each("XA_RBROLLBACK XAER_RMFAIL", group, "a.resume=? " + both + "a.delistSuspend a.enlist commit",
