@@ -15,10 +15,6 @@ import java.util.List;
  */
 public record Commit(String id, String txid, long timestamp, String session, List<Result> results,
         boolean confirmed, String warning) {
-    public Commit(String id, String txid, long timestamp, String session, List<Result> results, boolean confirmed) {
-        this(id, txid, timestamp, session, results, confirmed, null);
-    }
-
     static Commit fromJson(JsonNode json) {
         return new Commit(json.get("id").asText(), json.get("txid").asText(), json.get("timestamp").asLong(),
                 json.get("session").asText(), list(json.path("results"), Commit::result),

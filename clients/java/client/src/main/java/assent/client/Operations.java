@@ -57,9 +57,13 @@ public sealed class Operations permits Transaction {
         }
     }
 
-    /** Makes this instance refuse further operations, and returns a copy that accepts them. It is for managers. */
-    public Operations seal() {
+    /** Refuses all further operations. A manager calls this when its transaction ends. */
+    public void seal() {
         sealed = true;
+    }
+
+    /** Returns the same operations and preferences in an instance that is not sealed. */
+    public Operations copy() {
         Operations copy = new Operations();
         copy.list.addAll(list);
         copy.combine = combine;

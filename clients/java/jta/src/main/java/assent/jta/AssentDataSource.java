@@ -21,6 +21,8 @@ public final class AssentDataSource implements DataSource, Snapshot.Source {
     volatile boolean refusesBatches;
     /** Whether PostgreSQL is behind a pooler. It is null until the first transaction. */
     volatile Boolean hasPooler;
+    /** The driver's name and version, for warnings. */
+    volatile String driver;
     final AssentTransactionManager manager;
     private volatile Boolean readOnly;
 

@@ -100,9 +100,8 @@ final class AssentTransaction implements Transaction, Blocks.Running {
             return false;
         } else if (!Rules.BLOCK_STATES.get(state.word).contains(next.word)) {
             throw new IllegalStateException("a transaction cannot move from " + state.word + " to " + next.word);
-        } else if (state == State.OPEN) {
-            request = operations.seal();
         }
+        operations.seal();
         state = next;
         return true;
     }
@@ -393,6 +392,7 @@ final class AssentTransaction implements Transaction, Blocks.Running {
 
     private void prepareBranches() throws SQLException, XAException, InterruptedException {
         finalId = chosenId == null ? resources.newId() : lookup.attempt().id();
+        request = operations.copy();
         manager.client.blocks().admit(finalId, request);
         databases.preflight(request);
         if (move(State.PREPARING)) {

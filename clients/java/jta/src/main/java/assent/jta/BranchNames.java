@@ -65,9 +65,9 @@ final class BranchNames {
     }
 
     /** Fails unless a branch may be prepared under the derived name. */
-    void confirm(Derived derived, Template fresh) throws SQLException {
+    void confirm(Derived derived, Template fresh) {
         if (derived.from == null || !fresh.accepts(derived.from)) {
-            throw new Failures.Repeatable("cannot prepare the branch in " + database + ", because "
+            throw Blocks.abort("UNREACHABLE", "cannot prepare the branch in " + database + ", because "
                     + (derived.from == null ? "it began before any gateway had answered"
                             : "the cluster or its clock has changed") + "; repeat the transaction");
         }

@@ -84,11 +84,6 @@ final class DatabaseBranch {
         run(() -> session.setName(supplied));
     }
 
-    /** Returns whether some work may last although the branch is rolled back. */
-    boolean outlastsRollback() {
-        return session.outlastsRollback;
-    }
-
     int isolationLevel() throws SQLException {
         return transaction.isolation == null ? connection.getTransactionIsolation() : transaction.isolation.level();
     }
@@ -288,7 +283,7 @@ final class DatabaseBranch {
         try {
             session.cancelAfterClose(failure);
         } catch (Exception e) {
-            Drivers.warnOnce(session.driver, "could not cancel a statement, so it closes the connection. A waiting "
+            Drivers.warnOnce(source.driver, "could not cancel a statement, so it closes the connection. A waiting "
                     + "statement keeps its locks until the server's lock timeout", failure);
         }
     }

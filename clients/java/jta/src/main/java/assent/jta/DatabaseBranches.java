@@ -45,7 +45,10 @@ final class DatabaseBranches {
     /** Returns whether the commit needs two phases. It asks a server about writes only if the answer matters. */
     boolean chooseWriters() throws SQLException {
         int directMax = !transaction.hasOnlyDatabases() ? -1 : transaction.manager.onePhase ? 1 : 0;
-        long count = all.stream().filter(branch -> branch.changedRows).count();
+        int count = 0;
+        for (DatabaseBranch branch : all) {
+            count += branch.changedRows ? 1 : 0;
+        }
         for (DatabaseBranch branch : all) {
             boolean needsNoAnswer = count > directMax ? transaction.chosenId != null || entered.contains(branch)
                     : count < directMax && branch == all.getLast();
@@ -183,7 +186,7 @@ final class DatabaseBranches {
 
     /** Returns whether some work may last although the branches are rolled back. */
     boolean outlastRollback() {
-        return all.stream().anyMatch(DatabaseBranch::outlastsRollback);
+        return all.stream().anyMatch(branch -> branch.session.outlastsRollback);
     }
 
     void finishReaders(boolean commit) {

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.lang.System.Logger.Level;
 import java.lang.reflect.Field;
 import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Method;
 import java.net.Socket;
 import java.sql.Connection;
 import java.sql.DriverManager;
@@ -20,7 +21,7 @@ import java.util.stream.Stream;
  * are optional, so it makes them by reflection. None of them waits for a running statement.
  */
 final class Drivers {
-    private record Kind(Class<?> type, String numberGetter) {
+    private record Kind(Class<?> type, Method numberGetter) {
     }
 
     private record Physical(Object connection, Kind kind, long number) {
@@ -37,7 +38,8 @@ final class Drivers {
 
     private static Stream<Kind> find(String className, String numberGetter) {
         try {
-            return Stream.of(new Kind(Class.forName(className), numberGetter));
+            Class<?> type = Class.forName(className);
+            return Stream.of(new Kind(type, type.getMethod(numberGetter)));
         } catch (ReflectiveOperationException | LinkageError e) {
             return Stream.empty();
         }
@@ -53,8 +55,7 @@ final class Drivers {
             try {
                 if (connection.isWrapperFor(kind.type)) {
                     Object physical = connection.unwrap(kind.type);
-                    Object number = kind.type.getMethod(kind.numberGetter).invoke(physical);
-                    return new Physical(physical, kind, ((Number) number).longValue());
+                    return new Physical(physical, kind, ((Number) kind.numberGetter.invoke(physical)).longValue());
                 }
             } catch (ReflectiveOperationException | SQLException | RuntimeException e) {
                 return null;
@@ -140,11 +141,6 @@ final class Drivers {
         Physical physical = physicalOf(connection);
         return physical != null && physical.kind.type.getName().equals(MARIADB)
                 && connection.getMetaData().getDriverMajorVersion() >= major;
-    }
-
-    /** Call it in the connection's own thread. */
-    static String describe(Connection connection) throws SQLException {
-        return connection.getMetaData().getDriverName() + " " + connection.getMetaData().getDriverVersion();
     }
 
     static void warnOnce(String driver, String problem, Throwable cause) {

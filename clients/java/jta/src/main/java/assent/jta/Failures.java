@@ -7,7 +7,6 @@ import jakarta.transaction.HeuristicMixedException;
 import jakarta.transaction.HeuristicRollbackException;
 import jakarta.transaction.SystemException;
 import java.sql.SQLException;
-import java.sql.SQLTransientException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
@@ -17,15 +16,6 @@ import java.util.stream.Stream;
 final class Failures {
     static final String LOCK_NOT_KEPT = "LOCK_NOT_KEPT";
     private static final int CAUSES_MAX = 20;
-
-    /** The manager has found that another attempt can succeed, although the cause does not say so. */
-    static final class Repeatable extends SQLTransientException {
-        private static final long serialVersionUID = 1;
-
-        Repeatable(String message) {
-            super(message);
-        }
-    }
 
     private Failures() {
     }
@@ -50,7 +40,7 @@ final class Failures {
         if (error instanceof AssentException failure) {
             return failure.isRepeatable() || failure.retryAfter().isPresent();
         }
-        return error instanceof Repeatable || error instanceof SQLException sql
+        return error instanceof SQLException sql
                 && (Rules.CONFLICT_STATE.matcher(Session.state(sql)).matches()
                         || Rules.LOSS_STATE.matcher(Session.state(sql)).matches()
                         || Rules.CONFLICT_NUMBERS.contains(sql.getErrorCode())

@@ -11,7 +11,7 @@ final class FragileLocks {
     boolean hasShared;
     boolean hasGap;
     /** Each of these results has a row, and has locked a gap if it also has a second one. */
-    private final Map<Statement, ResultSet> unread = new IdentityHashMap<>();
+    private final Map<Statement, ResultSet> unread = new IdentityHashMap<>(1);
 
     /** The result is that of the method which has run the statement. */
     void noteStatement(Effect effect, Statement statement, Object result) throws SQLException {

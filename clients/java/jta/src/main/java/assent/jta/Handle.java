@@ -161,7 +161,7 @@ final class Handle {
         }
 
         private boolean isSeparate(String name) throws SQLException {
-            if (name.endsWith("etAutoCommit") && branch != null && autoCommit == null && !isHeld && !hasEntered) {
+            if (name.endsWith("AutoCommit") && branch != null && autoCommit == null && !isHeld && !hasEntered) {
                 autoCommit = false;
                 separate = isForSequence() ? source.pool.getConnection() : null;
             }
@@ -272,8 +272,10 @@ final class Handle {
                 batch.clear();
             }
             branch.transaction.databases.note(branch, false);
-            if (texts.stream().anyMatch(text -> Effect.of(text) != Effect.READS)) {
-                enter();
+            for (String text : texts) {
+                if (!hasEntered && Effect.of(text) != Effect.READS) {
+                    enter();
+                }
             }
             session.locks.finish(statement);
             Object result = null;

@@ -46,7 +46,7 @@ final class PostgresqlSession extends Session {
         if (id < 0 || id > PID_MAX) {
             source.hasPooler = true;
         } else if (id == 0) {
-            Drivers.warnOnce(driver, "cannot identify a session, so it cannot end its deadlocks", null);
+            Drivers.warnOnce(source.driver, "cannot identify a session, so it cannot end its deadlocks", null);
         } else if (source.hasPooler == null) {
             source.hasPooler = query(connection, Rules.IS_OWN_PROCESS.formatted(id), 1).isEmpty();
             if (!connection.getAutoCommit()) {

@@ -24,8 +24,6 @@ class Session {
     final AssentTransaction transaction;
     final AssentDataSource source;
     final Connection connection;
-    /** The driver's name and version. */
-    final String driver;
     volatile Statement running;
     /** Whether some work may last although the branch is rolled back. */
     volatile boolean outlastsRollback;
@@ -43,7 +41,9 @@ class Session {
         this.transaction = transaction;
         this.source = source;
         this.connection = connection;
-        this.driver = Drivers.describe(connection);
+        if (source.driver == null) {
+            source.driver = connection.getMetaData().getDriverName() + " " + connection.getMetaData().getDriverVersion();
+        }
         this.originalAutoCommit = connection.getAutoCommit();
     }
 
@@ -88,7 +88,7 @@ class Session {
 
     /** Returns whether a backslash is an escape character in the strings of this SQL. */
     boolean hasEscapes(String sql) {
-        return false;
+        return true;
     }
 
     boolean wouldEndWith(String sql) {

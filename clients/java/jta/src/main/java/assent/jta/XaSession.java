@@ -8,7 +8,6 @@ import java.sql.SQLWarning;
 import java.sql.Statement;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.stream.Stream;
 
 /** A branch's commands in MariaDB and MySQL, which need the branch's name before its first statement. */
 final class XaSession extends Session {
@@ -78,7 +77,7 @@ final class XaSession extends Session {
      * generated keys.
      */
     private void start() throws SQLException {
-        List<String> commands = new ArrayList<>(List.of(Rules.TAKE_MARK.formatted(mark)));
+        List<String> commands = new ArrayList<>(List.of(withMark(Rules.TAKE_MARK)));
         if (transaction.lessons.keepsLocks || transaction.isolation != null) {
             commands.add(transaction.lessons.keepsLocks ? Rules.KEEP_LOCKS : transaction.isolation.statement());
         }
@@ -149,18 +148,15 @@ final class XaSession extends Session {
         if (!canJoin()) {
             return executeEach(commands);
         }
-        List<String> values = executeAll(Stream.concat(commands.stream(), Stream.of(releaseMark())).toList());
+        List<String> joined = new ArrayList<>(commands);
+        joined.add(withMark(Rules.RELEASE_MARK));
+        List<String> values = executeAll(joined);
         holdsMark = false;
         return values;
     }
 
-    private String releaseMark() {
-        return Rules.RELEASE_MARK.formatted(mark);
-    }
-
-    @Override
-    boolean hasEscapes(String sql) {
-        return true;
+    private String withMark(String rule) {
+        return rule.replace("%s", Long.toString(mark));
     }
 
     /** The server reports a write that it could not undo only among the warnings of the deadlock itself. */
@@ -361,7 +357,7 @@ final class XaSession extends Session {
     @Override
     void restore() throws SQLException {
         if (holdsMark) {
-            execute(releaseMark());
+            execute(withMark(Rules.RELEASE_MARK));
         }
         batches.turn(false);
         if (allowsTemporaryTables) {
