@@ -78,7 +78,8 @@ final class BlockChecks {
             other.commit(new Operations().read("dc1/absent"));
             manager.commit();
             manager.begin();
-            Checks.fails(RefusedException.class, "INSIDE_BLOCK", () -> other.commit(id, new Operations().put("dc1/" + id + "a", "")));
+            Checks.fails(RefusedException.class, "INSIDE_BLOCK",
+                    () -> other.commit(id, new Operations().put("dc1/" + id + "a", "")));
             Checks.fails(RollbackException.class, "INSIDE_BLOCK", manager::commit);
             manager.begin();
             Checks.fails(NotSupportedException.class, "suspend", new AssentTransactionManager(other)::begin);

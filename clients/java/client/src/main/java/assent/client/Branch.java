@@ -15,7 +15,8 @@ public record Branch(String name, List<String> begin, List<String> prepare, List
     /** The server needs much longer for these constant expressions than the client does. */
     private static final Pattern ID_ROW = Pattern.compile(
             "CONCAT\\('assent-id-', LEFT\\(SHA2\\(CONCAT\\(X'(\\p{XDigit}*+)', SUBSTRING_INDEX\\(X'(\\p{XDigit}++)', "
-            + "'~attempt-', 1\\)\\), 256\\), 32\\), '([^']*+)', RIGHT\\('([^']*+)', 16\\)\\), CONCAT\\('([^']*+)', RIGHT\\('\\4', 32\\)\\)");
+            + "'~attempt-', 1\\)\\), 256\\), 32\\), '([^']*+)', RIGHT\\('([^']*+)', 16\\)\\), "
+            + "CONCAT\\('([^']*+)', RIGHT\\('\\4', 32\\)\\)");
 
     static Branch fromJson(JsonNode answer) {
         return new Branch(answer.get("branch").asText(), Transport.list(answer.get("begin"), JsonNode::asText),

@@ -3,6 +3,7 @@ package assent.jta;
 import java.lang.reflect.InvocationTargetException;
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.util.Properties;
 
 /**
  * Whether a connection can send several statements to MySQL in one request. The server stops at the first error. Unless
@@ -30,18 +31,13 @@ final class Batches {
                 Object settings = Drivers.call(Drivers.call(physical, "getContext"), "getConf");
                 return new Batches((Boolean) Drivers.call(settings, "allowMultiQueries"), null);
             }
-            Object session = Class.forName(MYSQL).getMethod("getSession").invoke(physical);
-            Object server = Drivers.call(session, "getServerSession");
-            return new Batches(allowsInMysql(server), session);
+            Class<?> type = Class.forName(MYSQL);
+            Properties properties = (Properties) type.getMethod("getProperties").invoke(physical);
+            return new Batches(properties.getProperty("allowMultiQueries", "").matches("(?i)true|yes"),
+                    type.getMethod("getSession").invoke(physical));
         } catch (ReflectiveOperationException | RuntimeException e) {
             return new Batches(false, null);
         }
-    }
-
-    /** These are the flags of the handshake, so they are right however the application has given the option. */
-    private static boolean allowsInMysql(Object server) throws ReflectiveOperationException {
-        final long multiStatements = 1 << 16;
-        return ((Long) Drivers.call(server, "getClientParam") & multiStatements) != 0;
     }
 
     boolean arePossible() {
