@@ -84,7 +84,7 @@ async function block(controller, connections, txn) {
       await steps[verb](...rest);
       say("ok");
     } catch (error) {
-      say("error", error);
+      say("error", error.cause?.name === "Refused" ? error.cause : error); // Drizzle wraps every error.
     }
   }
 }
