@@ -216,12 +216,13 @@ class Once(Case):
         self.moved(0)
 
     def outcomes(self, *requests: str) -> list[tuple[int, str | None]]:
-        answers = [self.two.call(*f"{each.replace(' ', ' ' + self.url)}".split()) for each in requests]
+        answers = [self.two.call(*each.replace(" ", " " + self.url).split()) for each in requests]
         return [(each.code, each.body.get("reason")) for each in answers]
 
     def test_an_id_names_all_of_its_attempts(self) -> None:
         for id in self.id, f"{self.id}~attempt-2":
-            self.assertEqual(self.one.call("DELETE", f"/v1/txn/{id}?settle=true", '{"ops": [{"op": "delete", "key": "dc1/-"}]}').code, 409)
+            body = json.dumps({"ops": self.transfer})
+            self.assertEqual(self.one.call("DELETE", f"/v1/txn/{id}?settle=true", body).code, 409)
         self.assertEqual(self.outcomes("GET "), [(404, "NOT_FOUND")])  # A block may be repeating its work.
         answer = self.two.call("GET", self.url + "?attempts=true")
         self.assertEqual((answer.code, answer.body["id"]), (404, f"{self.id}~attempt-3"))

@@ -245,7 +245,8 @@ class Retries:
         yield "a block is not repeated after another error", self.run("an id", first=failing("22012")), "failed", False
         for read in "SELECT n FROM trial_counter LOCK IN SHARE MODE", "SELECT 1 FROM trial WHERE id = '-' FOR UPDATE":
             call = self.run("an id", first=("shop", "/* always */ " + read))
-            yield f"a block is repeated at a level that keeps the locks of {read}", call, "committed", True, call.runs == 2
+            yield f"a block is repeated at a level that keeps the locks of {read}", call, "committed", True, (
+                call.runs == 2)
         log = Path(os.environ["WORK"], "ledger.log")
         self.adapter.ask("locked-out")
         before, call = log.stat().st_size, self.run("no id")

@@ -38,7 +38,8 @@ NOTIFY_ADVICE = RULES["NOTIFY_ADVICE"]["text"].replace("\n", " ")
 
 LANGUAGE = importlib.import_module(f"languages.{sys.argv[1]}")
 chosen = os.environ.get("LIBRARIES", "").split()
-DRIVERS = {name: LANGUAGE.LIBRARIES[name] for name in LANGUAGE.LIBRARIES if name in chosen} if chosen else LANGUAGE.DRIVERS
+DRIVERS = {name: traits for name, traits in LANGUAGE.LIBRARIES.items() if name in chosen} if chosen else (
+    LANGUAGE.DRIVERS)
 HOOKS = {"python": "django"}  # The retry function is tested with this driver, if the first one has no hooks.
 LOSE = {"ledger": "SELECT pg_terminate_backend(pg_backend_pid())"}
 # These steps precede the block. All but the first need the trait of the same name.
@@ -48,6 +49,7 @@ MODES = ["two-phase", "elsewhere", "shared", "ambient", "replica", "read-only", 
 LOCKS = {name: ("SELECT n FROM trial_counter FOR UPDATE", "SELECT n FROM trial_counter FOR UPDATE SKIP LOCKED")
          for name in DATABASES}
 LOCKS["ledger"] = "SELECT pg_advisory_xact_lock(1)::text", "SELECT 1 WHERE pg_try_advisory_xact_lock(1)"
+TAPPED_STEPS = {"distant", "held", "unmarked"}  # These need the relay in front of the servers.
 CHOICE = re.compile(r"\{([^{}]*\|[^{}]*)\}")
 
 relay = Relay()
@@ -443,7 +445,8 @@ class Trial:
 
     def check_requests(self, answer, committed):
         (id, age), *retries = relay.commits
-        if not re.fullmatch(self.chosen + r"(~attempt-\d)?" if self.chosen else GENERATED_ID, unquote(id)) or answer == "unknown" and id not in self.answer:
+        form = self.chosen + r"(~attempt-\d)?" if self.chosen else GENERATED_ID
+        if not re.fullmatch(form, unquote(id)) or answer == "unknown" and id not in self.answer:
             self.faults.append(f"the id was {id}, and the answer was {self.answer}")
         elif self.is_dated and int(id[:12], 16) < self.ended_ms:
             self.faults.append("the id is older than the end of the block")
@@ -607,7 +610,7 @@ def main(language, *command):
             if driver != "clients":  # They send the same messages as pools.
                 deadly += [(driver, name, traits, steps) for steps in variants
                            if "kill" in steps and Trial(adapter, driver, traits).applies(steps)]
-            trials = [(Trial(tapped if {"distant", "held", "unmarked"} & set(steps) else adapter, driver, traits), steps)
+            trials = [(Trial(tapped if TAPPED_STEPS & set(steps) else adapter, driver, traits), steps)
                       for steps in variants if "kill" not in steps]
             if results := [(steps, trial.run(steps)) for trial, steps in trials if trial.applies(steps)]:
                 report(driver, name, [f"{faults} in {steps}" for steps, faults in results if faults])
