@@ -168,7 +168,13 @@ export class Unit {
       this.#idKnown = true;
       return (this.#id = id);
     };
-    return Object.defineProperty(txn, "id", { get: () => reveal(this.#id), set: (id) => (accept(), reveal(id)) });
+    return Object.defineProperty(txn, "id", {
+      get: () => reveal(this.#id),
+      set(id) {
+        accept();
+        reveal(id);
+      },
+    });
   }
 
   /**

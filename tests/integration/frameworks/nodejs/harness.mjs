@@ -45,7 +45,10 @@ const OPENERS = {
   ...Object.fromEntries(Object.keys(LIBRARIES).map((kind) => [kind, openLibrary.bind(null, kind)])),
   pools: (isPostgresql, { poolSize: max = 1, ...given }) =>
     isPostgresql ? new pg.Pool({ ...given, max }) : mysql.createPool({ ...given, connectionLimit: max }).promise(),
-  clients: (isPostgresql, { poolSize: _, ...given }) => (isPostgresql ? pgClient(given) : mysql.createConnection(given).promise()),
+  clients(isPostgresql, { ...given }) {
+    delete given.poolSize;
+    return isPostgresql ? pgClient(given) : mysql.createConnection(given).promise();
+  },
   knex: async (isPostgresql, { poolSize = 1, ...connection }) =>
     (await import("knex")).default({
       client: isPostgresql ? "pg" : "mysql2",
