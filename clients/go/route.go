@@ -45,7 +45,8 @@ func (r *route) ready(ctx context.Context) error {
 func (r *route) refuse(why string) error { return r.scope.fail(invalid("in %s, %s", r.name, why)) }
 
 func (r *route) refuseLate() error {
-	return r.refuse("the block has ended; finish its statements, transactions and connections before it returns")
+	return r.refuse("the block has ended; finish its statements, transactions and connections before it returns, " +
+		"or give later work the context assent.Outside(ctx)")
 }
 
 func (r *route) refuseWait() error {

@@ -59,6 +59,8 @@ def failing_once(way):
     assert next(iter(missing.branches)) in missing.answer["message"], missing.answer
     expect(cancelled.answer["reason"], "ROLLED_BACK")
     expect(repeated.answer["txid"], first.answer["txid"])
+    expect(outcomes([missing.id]), ["unknown"])  # Its block may run again, until the id is cancelled.
+    expect(call("DELETE", f"/v1/txn/{missing.id}")["reason"], "SQL_FAILED")
     expect(outcomes(member.id for member in members), wanted)
     for database in DATABASES:
         any(rows(members, database) == [status == "committed" for status in wanted] for _ in attempts())
