@@ -135,10 +135,11 @@ class Block(Operations):
         if dropped := self._origins[kept:]:
             if not savepoint or any(code != running_code() for _, code in dropped):
                 self._fail(unattributed("Assent has not seen the savepoint, or another thread or task has added them"))
-            self._strays += [(open, savepoint) for open in self._branches]
             del self._origins[kept:], self._ops[kept:]
             self._typed = {place for place in self._typed if place < kept}
             self._written = {as_bytes(op["key"]) for op in self._ops if op["op"] in ("put", "delete", "add")}
+        if dropped or savepoint and self._framework is not None:  # An inner block of Django stands for all aliases.
+            self._strays += [(open, savepoint) for open in self._branches]
         self._strays = [(open, time) for open, time in self._strays
                         if open in self._branches and open.guard.last_written > time]
 
@@ -266,6 +267,8 @@ class Block(Operations):
         if self._failure is not None:
             raise self._failure
         if self._strays:
+            if self._framework is not None:
+                raise partly_undone(self._strays[0][0].database)
             raise unattributed(f"the block has also written to {self._strays[0][0].database} since the savepoint")
         if self._inner_blocks:
             raise RuntimeError("a block that has joined this one is still running; wait for it")
@@ -604,6 +607,12 @@ def running_code() -> object:
 def unattributed(why: str) -> Aborted:
     return Aborted({"reason": "ROLLED_BACK", "message": "a rollback to a savepoint has dropped keys or other "
                     f"operations that may belong to other work, because {why}; add them outside the savepoint"})
+
+
+def partly_undone(database: str) -> Aborted:
+    return Aborted({"reason": "ROLLED_BACK", "message": "an inner block or a savepoint has rolled back without its "
+                    f"writes to {database}, so the whole transaction was rolled back; open the inner block for each "
+                    "alias that it writes, as in `with atomic(using=a), atomic(using=b):`"})
 
 
 def already_committed(id: str) -> Refused:

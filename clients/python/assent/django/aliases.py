@@ -60,6 +60,7 @@ class Alias(ABC):
             self.given = wrapper.connection
         self.start(frame, enter)
         self.group, self.guard.on_write = frame.group, partial(check_apart, frame.group)
+        self.guard.on_undo = frame.group.undo_since
 
     def close(self) -> None:
         self.guard.release()

@@ -7,9 +7,10 @@ one already covers the alias. Every block therefore rolls back all blocks that w
 import os
 import time
 from functools import partial
-from typing import Any, cast
+from typing import Any, Sequence, cast
 
 from ..block.atomic import Atomic
+from ..block.core import partly_undone
 from ..drivers.steps import run
 from ..drivers.branch import report_mixed
 from ..drivers.guard import tick
@@ -63,6 +64,7 @@ class Group:
     refusal: BaseException | None = None
     is_managing = False  # Whether a block is beginning or ending, or an alias is connecting. Then no alias joins.
     discarded: str | None = None  # An alias that was rolled back without an exception.
+    strays: Sequence[tuple[Alias, int]] = ()  # These aliases have written since a savepoint that is undone.
 
     def __init__(self, is_rehearsal: bool, groups: list[Group]) -> None:
         self.groups = groups  # The group is in this list of its thread until its commit or rollback begins.
@@ -119,6 +121,7 @@ class Group:
                     alias.branch = branch = alias.adopt()
                 branch.errors = partial(django_errors, [alias.wrapper])
                 self.txn._add(branch)
+                alias.guard.on_undo = self.undo_since
                 self.watch_members()
         return self.txn
 
@@ -186,10 +189,19 @@ class Group:
 
     def end_txn(self, frame: Frame) -> None:
         """Follows the commit of the outermost block, or the rollback of any block."""
-        if self.txn is not None and self.frames:
-            self.txn._undo_since(frame.began)
+        if self.frames:
+            self.undo_since(frame.began, frame.alias)
         elif self.txn is not None:
             run(self.txn._roll_back([]))
+
+    def undo_since(self, savepoint: int, own: Alias | None = None) -> None:
+        """Follows a rollback in one alias. The transaction fails unless the later writes of the others are undone."""
+        if not self.is_rehearsal:
+            strays = [*self.strays, *((alias, savepoint) for alias in self.members if savepoint and alias is not own)]
+            self.strays = [(alias, since) for alias, since in strays
+                           if alias in self.members and alias.guard.last_written > since]
+        if self.txn is not None:
+            self.txn._undo_since(savepoint)
 
     def hand_over(self, frames: list[Frame], outer: Frame) -> None:
         covered = [each for each in frames
@@ -272,6 +284,8 @@ class Group:
     def check_unmarked(self) -> None:
         if self.refusal is not None:
             raise self.refusal
+        if self.strays and self.discarded is None:  # Otherwise, decide_branches() refuses every write.
+            raise operational(partly_undone(self.strays[0][0].database))
         for alias in self.members:
             if alias.wrapper.needs_rollback or alias.wrapper.closed_in_transaction:
                 raise operational(marked_for_rollback(alias.wrapper.alias))

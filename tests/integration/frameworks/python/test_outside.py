@@ -12,8 +12,8 @@ import asyncpg
 import psycopg2.extras
 from assent.transport.http import Transport
 from bank import DEADLINE, DRIVERS, GATEWAY, WORK, Case, connect, db, engine, execute, insert, places, query
-from django.db import connections
-from django.db.transaction import atomic, set_rollback
+from django.db import OperationalError, connections
+from django.db.transaction import atomic, savepoint, savepoint_rollback, set_rollback
 from sqlalchemy import text
 from sqlalchemy.orm import Session
 
@@ -158,6 +158,35 @@ class Django(Outside):
                     assent.django.current().put(self.key, "")
                     raise KeyError
             self.nowhere()
+
+    def write(self) -> None:
+        for name in NAMES:
+            execute(connections[name], insert(self.id_))
+
+    def test_an_inner_block_that_undoes_only_one_alias_fails_the_transaction(self) -> None:
+        named = [assent.django.atomic(db, ledger="ledger", shop="shop"), assent.django.atomic(db, ledger="ledger")]
+        for outer, inner in (atomic("shop"), "ledger"), (atomic("ledger"), "shop"), *((b, "ledger") for b in named):
+            with self.assertRaisesRegex((assent.Aborted, OperationalError), "without its writes"), outer:
+                with suppress(KeyError), atomic(inner):
+                    self.write()
+                    raise KeyError
+            self.nowhere()
+        with self.assertRaisesRegex(OperationalError, "without its writes to shop"), atomic("ledger"):
+            name = savepoint("ledger")
+            self.write()
+            savepoint_rollback(name, "ledger")
+        self.nowhere()
+
+    def test_inner_blocks_of_all_aliases_roll_back_without_failing_the_transaction(self) -> None:
+        for block in *self.blocks(), lambda: atomic("shop"):
+            self.fresh()
+            with block():
+                for _ in range(2):
+                    with suppress(KeyError), atomic("ledger"), atomic("shop"):
+                        self.write()
+                        raise KeyError
+                self.write()
+            self.assertEqual(places(self.id_), NAMES)
 
     def test_an_inner_block_without_a_savepoint_takes_its_keys_along(self) -> None:
         with atomic("ledger"), atomic("ledger"):
