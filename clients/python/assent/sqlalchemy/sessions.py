@@ -403,8 +403,21 @@ def watch_transaction(session: Session, own: SessionTransaction) -> None:
         root.is_binding = root.own().session.twophase
         keeping_errors(SessionTransaction.prepare, root.own())
 
+    def is_early(named: Mapping[str, Any]) -> bool:
+        """Whether a method of the session, and not the end of `with session.begin():`, is ending the transaction."""
+        return bool(named.get("_to_root") and getattr(root.own(), "_trans_subject", None))
+
+    def rollback(*arguments: Any, **named: Any) -> None:
+        if root.refusal is not None and is_early(named):  # The `with` statement would end without an error.
+            raise root.refusal
+        SessionTransaction.rollback(root.own(), *arguments, **named)
+
     def commit(*arguments: Any, **named: Any) -> None:
         own = root.own()
+        if is_early(named) and root._is_open():
+            root._fail(error := RuntimeError("the session's commit() is not allowed inside an atomic block; call "
+                                             "flush() instead, and leave the block to commit"))
+            raise error
         try:
             if root.refusal is not None:
                 raise root.refusal
@@ -423,7 +436,7 @@ def watch_transaction(session: Session, own: SessionTransaction) -> None:
         finally:
             beginning.reset(token)
 
-    own.prepare, own.commit, own._connection_for_bind = prepare, commit, connection_for_bind
+    own.prepare, own.commit, own.rollback, own._connection_for_bind = prepare, commit, rollback, connection_for_bind
 
 
 def undo_savepoint(session: Session, nested: SessionTransaction) -> None:

@@ -15,7 +15,8 @@ from bank import DEADLINE, DRIVERS, GATEWAY, WORK, Case, connect, db, engine, ex
 from django.db import OperationalError, connections
 from django.db.transaction import atomic, savepoint, savepoint_rollback, set_rollback
 from sqlalchemy import text
-from sqlalchemy.orm import Session
+from sqlalchemy.exc import InvalidRequestError
+from sqlalchemy.orm import Session, sessionmaker
 
 NAMES = ["ledger", "shop"]
 
@@ -234,6 +235,33 @@ class Sqlalchemy(Outside):
 
         db.retry(lambda: db.atomic(ledger=ledger), work)
         self.assertEqual(places(self.id_), ["ledger"])
+
+    def test_a_session_cannot_commit_inside_its_block(self) -> None:
+        def commits(session: Session) -> None:
+            session.execute(text(insert(self.id_)))
+            session.commit()
+
+        def swallows(session: Session) -> None:
+            with suppress(RuntimeError), session.begin_nested():
+                commits(session)
+
+        def rolls_back(session: Session) -> None:
+            try:
+                commits(session)
+            except RuntimeError:
+                session.rollback()
+
+        for factory in map(sessionmaker, self.engines.values()):
+            for work in commits, swallows, rolls_back:
+                with self.assertRaisesRegex(RuntimeError, "not allowed"):
+                    with assent.sqlalchemy.atomic(self.client, factory) as session:
+                        work(session)
+                self.assertRaisesRegex(RuntimeError, "not allowed", self.client.retry, factory.begin, work)
+            with self.assertRaises(InvalidRequestError), factory.begin() as session:
+                session.execute(text(insert(self.id_)))
+                session.rollback()
+                session.execute(text(insert(self.id_)))
+            self.nowhere()
 
     def test_a_raw_connection_of_an_engine_cannot_write_inside_a_block(self) -> None:
         for each in self.engines.values():
