@@ -87,6 +87,7 @@ class Attempt:
         self.call, self.first_began, self.apart = call, call.began, scope.get().apart
         self.blocks: list[Block] = []
         self.around: list[Block] = []  # These enclose the work, whereas the work has begun and ended the others.
+        self.sessions: list[Any] = []  # The transactions of SQLAlchemy, which can roll back without an exception.
 
     @contextmanager
     def working(self, yielded: object) -> Iterator[None]:
@@ -97,7 +98,16 @@ class Attempt:
         finally:  # A framework begins its transaction with the first statement.
             self.around = checked + [each for each in self.blocks if each._is_running()]
         self.is_ending = True
+        for each in self.sessions:
+            each.note_return()
         self.is_foreign |= not self.is_managed
+
+    def check_committed(self) -> None:
+        """Follows a block that has ended without an exception."""
+        has_committed = self.has_committed or any(each.has_committed for each in self.sessions)
+        if any(each.is_lost() and (each.was_left_open or not has_committed) for each in self.sessions):
+            raise RuntimeError("the work has returned, but its session has not committed its writes; pass "
+                               "Session.begin to retry(), and catch a database error only around begin_nested()")
 
     @property
     def is_opaque(self) -> bool:
@@ -177,6 +187,7 @@ class Retries:
         token = current.set(self.current)
         try:
             yield self.current
+            self.current.check_committed()
             self.budget.earn()
         finally:
             current.reset(token)

@@ -19,7 +19,7 @@ from ..aio import AsyncClient
 from ..block.atomic import Atomic
 from ..block.core import WITHIN_SECONDS
 from ..block.nesting import enclosing, refuse_inside, refuse_write, scope
-from ..block.retry import note_begin, note_foreign
+from ..block.retry import current_attempt, note_begin, note_foreign
 from ..client import Client
 from ..drivers.branch import OpenBranch
 from ..drivers.guard import tick
@@ -54,12 +54,14 @@ class Root:
     unenlisted = ""  # The URL of an engine that the session needs to commit, although Assent cannot do that.
     is_binding = False  # Whether the application has called prepare(), and so rules out a one-phase commit.
     is_foreign = False  # Whether it has only connections that Assent does not commit.
+    has_committed = False
+    was_left_open = had_changes = False  # These describe the moment at which the work of retry() has returned.
 
     def __init__(self, own: SessionTransaction) -> None:
         self.own: Any = ref(own)
 
     def _is_open(self) -> bool:
-        if (own := self.own()) is None or own.session.get_transaction() is not own:
+        if (own := self.own()) is None or not self.is_current():
             return False
         if self.txn is not None:
             return self.txn._is_open()
@@ -68,6 +70,22 @@ class Root:
 
     def _fail(self, error: BaseException) -> None:
         self.refusal = self.refusal or error
+
+    def is_current(self) -> bool:
+        return (own := self.own()) is not None and own.session.get_transaction() is own
+
+    def note_return(self) -> None:
+        self.was_left_open = self.is_current()
+        if self._is_open():
+            session = self.own().session
+            self.had_changes = bool(session.new or session.deleted or any(map(session.is_modified, session.dirty)))
+
+    def is_lost(self) -> bool:
+        """Whether the transaction has had something to commit, and has ended without a commit."""
+        if self.has_committed or self.is_current() or (txn := self.txn) and txn._sent:
+            return False
+        return self.had_changes or txn is not None and (not txn.empty or any(
+            open.guard.last_written for open in txn._branches))
 
     def attach(self, txn: SessionAtomic, for_keys: bool = False) -> SessionAtomic:
         self.txn, txn._root = txn, self
@@ -106,7 +124,7 @@ class SessionAtomic(Atomic):
 
     def _is_running(self) -> bool:
         """A session has no connection before its first flush, or after one that has failed."""
-        return (own := self._root.own()) is not None and own.session.get_transaction() is own
+        return self._root.is_current()
 
     async def _wait(self, call: Callable[[], T]) -> T:
         return in_thread(self._client, call) if self._is_async else call()
@@ -396,6 +414,8 @@ def watch_transaction(session: Session, own: SessionTransaction) -> None:
     root = roots[own] = Root(own)
     if session.twophase or root._is_open():
         note_begin()
+    if (attempt := current_attempt()) is not None:
+        attempt.sessions.append(root)
     if own.origin.name == "BEGIN" and enclosing() is None:  # One that has begun by itself may never commit.
         scope.set(scope.get()._replace(block=root))
 
@@ -422,6 +442,7 @@ def watch_transaction(session: Session, own: SessionTransaction) -> None:
             if root.refusal is not None:
                 raise root.refusal
             keeping_errors(SessionTransaction.commit, own, *arguments, **named)
+            root.has_committed = True
         except BaseException:
             txn = root.txn
             if own.session.get_transaction() is own and (root.refusal or txn and txn._state == "failed" and (

@@ -14,9 +14,9 @@ from assent.transport.http import Transport
 from bank import DEADLINE, DRIVERS, GATEWAY, WORK, Case, connect, db, engine, execute, insert, places, query
 from django.db import OperationalError, connections
 from django.db.transaction import atomic, savepoint, savepoint_rollback, set_rollback
-from sqlalchemy import text
-from sqlalchemy.exc import InvalidRequestError
-from sqlalchemy.orm import Session, sessionmaker
+from sqlalchemy import Column, String, text
+from sqlalchemy.exc import IntegrityError, InvalidRequestError
+from sqlalchemy.orm import Session, declarative_base, sessionmaker
 
 NAMES = ["ledger", "shop"]
 
@@ -262,6 +262,34 @@ class Sqlalchemy(Outside):
                 session.rollback()
                 session.execute(text(insert(self.id_)))
             self.nowhere()
+
+    def test_retry_fails_if_its_session_has_not_committed_its_writes(self) -> None:
+        item = type("Item", (declarative_base(),), {"__tablename__": "item", "id": Column(String, primary_key=True)})
+
+        def writes(session: Session) -> None:
+            session.execute(text(insert(self.id_)))
+
+        def adds(session: Session) -> None:
+            session.add(item(id=self.id_))
+
+        def swallows(session: Session) -> None:
+            writes(session)
+            adds(session)
+            self.assertRaises(IntegrityError, session.flush)
+
+        def commits(session: Session) -> None:
+            adds(session)
+            session.commit()
+
+        for name, each in self.engines.items():
+            factory = sessionmaker(each)
+            self.fresh()
+            for block, work in (factory.begin, swallows), (factory, writes), (factory, adds):
+                self.assertRaisesRegex(RuntimeError, "has not committed", self.client.retry, block, work)
+            self.nowhere()
+            self.assertEqual(self.client.retry(factory, lambda session: session.scalar(text("SELECT 1"))), 1)
+            self.client.retry(factory, commits)
+            self.assertEqual(places(self.id_), [name])
 
     def test_a_raw_connection_of_an_engine_cannot_write_inside_a_block(self) -> None:
         for each in self.engines.values():
