@@ -15,6 +15,9 @@ from .block.aio_snapshot import AsyncSnapshot, read_at_point
 from .block.atomic import with_named
 from .block.background import AsyncBackground
 from .block.core import WITHIN_SECONDS, Block, block_to_join
+from .block.nesting import scope
+from .drivers.lexer import enters, text_of
+from .drivers.screens import checks
 from .drivers.steps import Step
 from .block.base import Level
 from .client import Client
@@ -135,6 +138,9 @@ class AsyncClient:
                 await outer._add_joining(given, async_branch_on)
                 yield cast(AsyncAtomic, outer)
             return
+        if refuse_late_write not in checks:
+            checks.append(refuse_late_write)
+        scope.set(scope.get()._replace(block=None))  # A task of an ended block may run a block of its own.
         txn = AsyncAtomic(self, id, time_limit)
         try:
             await txn._begin_all(given, within, async_branch_on)
@@ -200,6 +206,18 @@ class AsyncClient:
         events = self._blocking._transport.events(since, prefix=prefix, key=key, start=start, end=end)
         await next_event(events)
         return updates_of(events)
+
+
+def refuse_late_write(connection: object, query: object) -> None:
+    """Only a task that a block has started still has that block in its scope after the block's end."""
+    if not isinstance(block := scope.get().block, AsyncAtomic) or block._is_open():
+        return
+    drivers = (getattr(open, "driver", open.connection) for open in block._branches)  # A pool of asyncpg gives proxies.
+    if any(each is connection for each in drivers) and enters(text_of(query, connection), connection):
+        block._fail(error := RuntimeError("the atomic block that has started this task has ended, so the write would "
+                                          "commit on its own; await the task inside the block, or run the write in "
+                                          "`with assent.outside():`"))
+        raise error
 
 
 async def next_event(events: Generator[Json, None, None]) -> Json:

@@ -28,6 +28,8 @@ COPY_METHODS = "copy_from", "copy_to_table", "copy_records_to_table"
 
 sentries: WeakKeyDictionary[Any, Callable[[Any, Any], None]] = WeakKeyDictionary()
 """A framework's function gets its connection and each query outside a transaction. It can refuse it, or begin one."""
+checks: list[Callable[[Any, Any], None]] = []
+"""These functions get every connection and query first, and can refuse the query."""
 withheld: dict[int, list[str]] = {}
 """The connections of asyncpg whose execute() only adds its statement to the list, by their id()."""
 
@@ -38,6 +40,8 @@ def guard_of(connection: object) -> Any:
 
 def guard_for(connection: Any, query: object, parameters: object = None) -> Any:
     """Shows the query to the connection's guard, and returns that guard or None."""
+    for check in checks:
+        check(connection, query)
     if (guard := guard_of(connection)) is None and sentries and (sentry := sentries.get(connection)):
         sentry(connection, query)
         guard = guard_of(connection)

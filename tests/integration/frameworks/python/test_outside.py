@@ -3,6 +3,7 @@
 import asyncio
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, suppress
+from itertools import product
 from typing import Any
 from unittest import mock
 
@@ -11,7 +12,7 @@ import assent.sqlalchemy
 import asyncpg
 import psycopg2.extras
 from assent.transport.http import Transport
-from bank import DEADLINE, DRIVERS, GATEWAY, WORK, Case, connect, db, engine, execute, insert, places, query
+from bank import DEADLINE, DRIVERS, GATEWAY, LEDGER, WORK, Case, connect, db, engine, execute, insert, places, query
 from django.db import OperationalError, connections
 from django.db.transaction import atomic, savepoint, savepoint_rollback, set_rollback
 from sqlalchemy import Column, String, text
@@ -97,6 +98,36 @@ class Drivers(Outside):
             t.put(self.key, "")
         asyncio.run(with_asyncpg())
         self.nowhere()
+
+    def test_a_task_cannot_write_through_the_connection_of_its_ended_block(self) -> None:
+        async def late(client: assent.AsyncClient, own: Any, ended: asyncio.Event) -> None:
+            await ended.wait()
+            with self.assertRaisesRegex(RuntimeError, "has ended"):
+                await own.execute(insert(self.id_))
+            self.nowhere()
+            with assent.outside():
+                await own.execute(insert(self.fresh()))
+            async with client.atomic(ledger=own):
+                await own.execute(insert(self.fresh()))
+
+        async def main() -> None:
+            async with (asyncpg.create_pool(host=f"{WORK}/ledger", user="app", database="bank", min_size=1) as pool,
+                        pool.acquire() as pooled, assent.AsyncClient(GATEWAY) as client,
+                        await DRIVERS[0][0].AsyncConnection.connect(LEDGER, autocommit=True) as other):
+                for own, fails in product((pooled, other), (True, False)):
+                    ended = asyncio.Event()
+                    with suppress(KeyError):
+                        async with client.atomic(ledger=own):
+                            task = asyncio.create_task(late(client, own, ended))
+                            if fails:
+                                raise KeyError
+                    await own.execute(insert(self.fresh()))
+                    self.fresh()
+                    ended.set()
+                    await task
+                    self.assertEqual(places(self.id_), ["ledger"])
+
+        asyncio.run(main())
 
     def test_a_savepoint_does_not_drop_the_key_of_another_thread_in_silence(self) -> None:
         ledger = self.connections()["ledger"]
