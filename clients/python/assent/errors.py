@@ -2,6 +2,8 @@
 
 from typing import Any, Mapping
 
+from .rules import ATTEMPT_SUFFIX
+
 
 class Error(Exception):
     """`reason` is a name for programs, such as CHECK_FAILED. The others are None where there are none."""
@@ -17,7 +19,7 @@ class Error(Exception):
         self._repeated = bool(failure.get("repeated"))  # An earlier copy of the request may have reached a gateway.
 
     def __str__(self) -> str:
-        return f"{self.reason}: {self.message}" + (f" (id {self.id})" if self.id else "")
+        return f"{self.reason}: {self.message}" + (f" (id {ATTEMPT_SUFFIX.sub('', str(self.id))})" if self.id else "")
 
 
 class Aborted(Error):

@@ -150,6 +150,11 @@ class Drivers(Outside):
             with self.assertRaisesRegex(assent.Refused, reason), db.atomic(block, id=self.id_) as t:
                 t.put(self.key, "")
 
+    def test_the_message_of_a_later_attempt_has_the_id_of_the_application(self) -> None:
+        for _ in range(2):
+            with self.assertRaisesRegex(assent.Aborted, rf"\(id {self.id_}\)$"), db.atomic(id=self.id_) as t:
+                t.put(self.key, "").check("dc1/absent", exists=True)
+
     def test_the_first_block_gives_the_gateway_at_least_a_second_for_a_name(self) -> None:
         with mock.patch.object(Transport, "exchange", autospec=True, side_effect=Transport.exchange) as exchange:
             with assent.Client(GATEWAY).atomic(shop=self.connections()["shop"]):
