@@ -20,6 +20,8 @@ export class Guard {
   /** The number of inner transactions and connections that are still at work. */
   unfinished = 0;
   /** @type {Promise<unknown>[]} Each settles when a statement that waits for its connection has left. */ unsent = [];
+  /** @type {Set<object>} It has an entry for each statement that is queued or running, except cursors and streams. */
+  unanswered = new Set();
 
   get state() {
     return this.#states[this.#states.length - 1];
@@ -55,6 +57,23 @@ export class Guard {
       "the block has ended; await all of its statements, operations and inner transactions before it returns, and " +
         "run later work outside of it",
     );
+  }
+
+  /** Counts a statement as unanswered until the result is called. */
+  expect() {
+    const answer = () => void this.unanswered.delete(answer);
+    this.unanswered.add(answer);
+    return answer;
+  }
+
+  /** Nobody would see the error of such a statement, and the code that waits for it would miss the commit. */
+  requireAnswers() {
+    if (this.unanswered.size === 0) return;
+    this.refuse(
+      "the block has ended while one of its statements was still running; await all of its statements, and the " +
+        "functions that send them, before it returns",
+    );
+    throw this.violation;
   }
 
   /**

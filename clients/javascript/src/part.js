@@ -96,6 +96,17 @@ export class Part {
     return undefined;
   }
 
+  /** After a driver's timeout, the statement counts as running until the server has answered a later one. */
+  expect() {
+    const { guard } = this.unit;
+    const answer = guard.expect();
+    return (/** @type {any} */ error) => {
+      answer();
+      if (error?.code === "PROTOCOL_SEQUENCE_TIMEOUT" || error?.message === "Query read timeout") guard.unanswered.add(this);
+      else guard.unanswered.delete(this);
+    };
+  }
+
   /** @param {string} sql @param {any} error @param {number} rows */
   #hear(sql, error, rows) {
     if (error?.errno === ER_LOCK_DEADLOCK) {

@@ -6,7 +6,7 @@ const FORMATTING = ["escape", "escapeId", "escapeIdentifier", "escapeLiteral", "
 const PG_REQUESTS = ["query"];
 const MYSQL_REQUESTS = [...PG_REQUESTS, "execute", "prepare", "ping", "beginTransaction", "commit", "rollback", "changeUser", "reset"];
 
-/** @typedef {(work: (connection: any) => unknown, sql?: string) => Promise<any>} Use Runs work when the part has begun. */
+/** @typedef {(work: (connection: any) => unknown, sql?: string, isCursor?: boolean) => Promise<any>} Use Runs work when the part has begun. */
 /**
  * @typedef {object} Template
  * @property {object} prototype @property {string[]} requests @property {any} formatter
@@ -72,10 +72,12 @@ export function standIn(template, enter, guard) {
   let waiting = 0;
   /** @type {[string, unknown[]][]} */ const listeners = [];
   /** @type {Use} */
-  function use(work, sql) {
+  function use(work, sql, isCursor) {
     if (!guard.open) return Promise.reject(guard.forbidLate());
     entered ??= enter(sql);
     waiting++;
+    const answer = isCursor ? undefined : guard.expect();
+    if (answer) entered.then(answer, answer); // The connection counts the statement from then on.
     const sent = entered.then(({ handle }) => {
       for (const [name, args] of listeners.splice(0)) handle[name](...args);
       if (--waiting === 0) connection = handle; // From now on, no statement can overtake another.
@@ -89,7 +91,7 @@ export function standIn(template, enter, guard) {
     if (connection) return connection[name](...args);
     const [submittable, callback] = [args[0]?.submit ? args[0] : undefined, args.at(-1)];
     const [kept, isClosed] = [template.copies ? args.map(copyOf) : args, watchClose(submittable)];
-    const result = use((real) => isClosed() || real[name](...kept), sqlOf(args[0]));
+    const result = use((real) => isClosed() || real[name](...kept), sqlOf(args[0]), Boolean(submittable));
     if (!submittable && typeof callback !== "function") return result;
     result.catch(typeof callback === "function" ? callback : (error) => submittable.handleError(error));
     return submittable;

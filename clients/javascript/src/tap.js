@@ -8,6 +8,7 @@ import { checkUse } from "./outside.js";
  * @property {(sql: string | undefined, method: string) => unknown} admit Throws if the call must not be sent.
  * @property {(sql: string) => Promise<unknown> | undefined} [divert] Its promise takes the place of the statement.
  * @property {(sql: string, values: unknown) => Promise<unknown> | undefined} [before] A statement of pg waits for it.
+ * @property {() => ((error?: unknown) => void) | undefined} [expect] Its result is called when a statement has ended.
  * @property {(sql: string, error: any, rows: number) => void} [hear] Receives the outcome from MariaDB or MySQL.
  * @property {(error: any) => Promise<void> | undefined} [recover] If it resolves, a failed statement is repeated.
  */
@@ -80,6 +81,29 @@ function send(call, args, sql, user) {
   return call(...args.slice(0, -1), report);
 }
 
+/**
+ * Sends a statement, and lets the user know how long it runs. A cursor or a stream may be left before its end.
+ * @param {(...args: any[]) => any} call @param {any[]} args @param {User} [user]
+ */
+function callCounted(call, args, user) {
+  const answer = args[0]?.submit ? undefined : user?.expect?.();
+  if (!answer) return call(...args);
+  const counted = (/** @type {Function} */ report) => (/** @type {unknown[]} */ ...all) => (answer(all[0]), report(...all));
+  try {
+    if (typeof args.at(-1) === "function") return call(...args.slice(0, -1), counted(args.at(-1)));
+    const result = call(...args);
+    // The new promise reports a rejection that the application does not handle.
+    if (result?.then && !result.on)
+      return result.then((/** @type {unknown} */ rows) => (answer(), rows), counted((/** @type {unknown} */ error) => Promise.reject(error)));
+    if (result?.onResult) result.onResult = counted(result.onResult);
+    else answer();
+    return result;
+  } catch (error) {
+    answer();
+    throw error;
+  }
+}
+
 /** @param {() => unknown} proceed @param {any[]} args @param {Promise<unknown>} ready */
 function sendAfter(proceed, args, ready) {
   const [sent, callback] = [ready.then(proceed), typeof args.at(-1) === "function" ? args.at(-1) : undefined];
@@ -112,7 +136,11 @@ export function tapOf(connection, source) {
         return refuseCall(error, args, !connection.addCommand);
       }
       const ready = user?.before?.(sql ?? "", Array.isArray(args[1]) ? args[1] : args[0]?.values);
-      return ready ? sendAfter(() => send(call, args, sql ?? "", user), args, ready) : send(call, args, sql ?? "", user);
+      const proceed = () => send((...all) => callCounted(call, all, user), args, sql ?? "", user);
+      if (!ready) return proceed();
+      const endWait = user?.expect?.();
+      if (endWait) ready.then(() => endWait(), endWait);
+      return sendAfter(proceed, args, ready);
     });
     if (name === "query") tap.query = original;
   }

@@ -123,7 +123,9 @@ export class Unit {
   async run(work) {
     this.#running++;
     try {
-      return await work();
+      const result = await work();
+      this.guard.requireAnswers();
+      return result;
     } finally {
       this.#running--;
     }
@@ -374,6 +376,7 @@ export class Unit {
       if (guard.violation) throw guard.violation;
       signal?.throwIfAborted();
       if (guard.unfinished > 0) throw guard.forbidLate();
+      guard.requireAnswers();
     };
     guard.hasReturned = true;
     check();

@@ -8,6 +8,8 @@ export class Guard {
     /** The number of inner transactions and connections that are still at work. */
     unfinished: number;
     /** @type {Promise<unknown>[]} Each settles when a statement that waits for its connection has left. */ unsent: Promise<unknown>[];
+    /** @type {Set<object>} It has an entry for each statement that is queued or running, except cursors and streams. */
+    unanswered: Set<object>;
     get state(): "ending" | "failed" | "mixed" | "preparing" | "requested" | "committed" | "unknown" | "open";
     /** Whether the block accepts statements and operations. */
     get open(): boolean;
@@ -19,6 +21,10 @@ export class Guard {
     forbid(action: string): import("./errors.js").Refused;
     /** When Promise.all() rejects, its other tasks continue. Their statements would commit by themselves. */
     forbidLate(): Error;
+    /** Counts a statement as unanswered until the result is called. */
+    expect(): () => undefined;
+    /** Nobody would see the error of such a statement, and the code that waits for it would miss the commit. */
+    requireAnswers(): void;
     /**
      * Returns an error that also fails the transaction.
      * @param {string} message

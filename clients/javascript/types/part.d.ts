@@ -26,6 +26,8 @@ export class Part {
      * @param {string | undefined} sql @param {string} method
      */
     admit(sql: string | undefined, method: string, allowsControl?: boolean): string | undefined;
+    /** After a driver's timeout, the statement counts as running until the server has answered a later one. */
+    expect(): (error: any) => void;
     /** @param {string} [isolationLevel] @param {string} [first] The first statement, if it is known. */
     begin(isolationLevel?: string | undefined, first?: string | undefined): Promise<void>;
     hasWritten(): Promise<boolean>;

@@ -1,4 +1,4 @@
-/** @typedef {(work: (connection: any) => unknown, sql?: string) => Promise<any>} Use Runs work when the part has begun. */
+/** @typedef {(work: (connection: any) => unknown, sql?: string, isCursor?: boolean) => Promise<any>} Use Runs work when the part has begun. */
 /**
  * @typedef {object} Template
  * @property {object} prototype @property {string[]} requests @property {any} formatter
@@ -23,7 +23,7 @@ export function standIn(template: Template, enter: (sql?: string) => Promise<{
 /**
  * Runs work when the part has begun.
  */
-export type Use = (work: (connection: any) => unknown, sql?: string) => Promise<any>;
+export type Use = (work: (connection: any) => unknown, sql?: string, isCursor?: boolean) => Promise<any>;
 export type Template = {
     prototype: object;
     requests: string[];

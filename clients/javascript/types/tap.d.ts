@@ -35,6 +35,10 @@ export type User = {
      */
     before?: ((sql: string, values: unknown) => Promise<unknown> | undefined) | undefined;
     /**
+     * Its result is called when a statement has ended.
+     */
+    expect?: (() => ((error?: unknown) => void) | undefined) | undefined;
+    /**
      * Receives the outcome from MariaDB or MySQL.
      */
     hear?: ((sql: string, error: any, rows: number) => void) | undefined;

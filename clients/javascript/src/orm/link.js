@@ -65,11 +65,13 @@ export class Link {
     const recover = (/** @type {any} */ error) => {
       if (error.errno !== ER_XAER_RMFAIL || !this.#isAlone) return undefined;
       if (/^\W*(ROLLBACK|XA)\b/i.test(error.sql) || (this.unit.ending && !implicitCommit)) return undefined;
+      this.unit.guard.unanswered.clear(); // The statements behind this one are rejected and repeated too.
       return (implicitCommit ??= this.end("COMMIT"));
     };
     const hear = (/** @type {[string, unknown, number]} */ ...outcome) => this.part?.hear?.(...outcome);
+    const expect = () => this.part?.expect();
     const tap = tapOf(connection);
-    tap.user = this.#user = { divert, admit, ...(this.dialect === mysql ? { recover, hear } : { before: this.before }) };
+    tap.user = this.#user = { divert, admit, expect, ...(this.dialect === mysql ? { recover, hear } : { before: this.before }) };
     this.detach = () => void (tap.user === this.#user && (tap.user = undefined));
   }
 

@@ -67,6 +67,35 @@ testWith(KINDS, "the context of a block that has ended refuses nothing", async (
   }
 });
 
+testWith(KINDS, "a block fails if it returns before one of its statements", async (sources, id, db) => {
+  const pay = ({ ledger, shop }) => sql(ledger, insert(id)).then(() => sql(shop, insert(id)));
+  const blocks = [
+    (all) => void ignore(() => pay(all)),
+    (all) => pay(all).then(() => void ignore(() => sql(all.shop, insert(id)))),
+    ({ ledger, shop }) => sql(ledger, insert(id)).then(() => void ignore(() => sql(shop, "UPDATE trial SET absent = 1"))),
+  ];
+  for (const block of blocks) {
+    for (const options of [{}, { id }])
+      await assert.rejects(db.atomic(sources, block, options), { name: "Refused", message: /await all/ });
+  }
+  assert.deepEqual(await placesOf(id), []);
+});
+
+testWith(["pools"], "a statement that the driver has given up still counts as running", async (sources, id, db) => {
+  const holders = [await observers.ledger.connect(), await observers.shop.getConnection()];
+  for (const [at, name] of ["ledger", "shop"].entries()) {
+    for (const statement of ["BEGIN", insert(id)]) await holders[at].query(statement);
+    const block = async ({ [name]: each }) => {
+      if (name === "ledger") each.connectionParameters.query_timeout = 1;
+      await assert.rejects(each.query(name === "ledger" ? insert(id) : { sql: insert(id), timeout: 1 }), /timeout/);
+      if (name === "ledger") each.connectionParameters.query_timeout = false;
+      await outside(() => holders[at].query("ROLLBACK"));
+    };
+    await assert.rejects(db.atomic({ [name]: sources[name] }, block), /still running/).finally(() => holders[at].release());
+  }
+  assert.deepEqual(await placesOf(id), []);
+});
+
 testWith(["pools"], "a function that outlasts its block still cannot use the pool", async (sources, id, db) => {
   const [ended, controller] = [Promise.withResolvers(), new AbortController()];
   let late;

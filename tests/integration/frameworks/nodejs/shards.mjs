@@ -36,16 +36,15 @@ test("a block does not connect to the 37 shards that it leaves unused", LIMIT, a
   await close(sources);
 });
 
-test("first statements that are not awaited commit in their order, or roll back", LIMIT, () =>
+test("concurrent first statements commit in their order, or roll back", LIMIT, () =>
   withPools(1, async (sources) => {
     for (const fails of [false, true]) {
       const id = randomUUID();
       const block = (connections) => {
-        for (const name of NAMES) {
-          connections[name].query(insert(`${id}-old`)).catch(() => {});
-          connections[name].query(`UPDATE trial SET id = '${id}' WHERE id = '${id}-old'`).catch(() => {});
-        }
+        const statements = [insert(`${id}-old`), `UPDATE trial SET id = '${id}' WHERE id = '${id}-old'`];
+        const sent = Promise.allSettled(NAMES.flatMap((name) => statements.map((each) => connections[name].query(each))));
         if (fails) throw own;
+        return sent;
       };
       await (fails ? assert.rejects(db.atomic(sources, block), own) : db.atomic(sources, block));
       assert.deepEqual(await places(sources, id), fails ? [] : NAMES);
