@@ -309,7 +309,7 @@ export async function atomic(shared, sources, block, options, attempt) {
     const connections = Object.fromEntries(drivers.map((driver) => [driver.database, handleOf(driver)]));
     notes.hasRun = true;
     // The innermost function is async, so that a lazy query that the block returns runs in its context.
-    const run = () => runIn({ scope: { unit, inside: [] } }, () => withCls(connections, async () => block(connections, unit.txn)));
+    const run = () => runIn({ scope: { unit, inside: [] }, origin: unit }, () => withCls(connections, async () => block(connections, unit.txn)));
     const result = await unlessAborted(signal, () => unit.run(run));
     if (unit.guard.unsent.length > 0) await unlessAborted(signal, () => Promise.allSettled(unit.guard.unsent));
     if (unit.hasOnlyId && unit.guard.open) await unlessAborted(signal, () => handleIn(unit, drivers[0]));

@@ -14,6 +14,7 @@
  * @property {{guard: import("./guard.js").Guard, databases: Map<object, string>, attached: Set<object>}[]} [snapshots]
  * @property {any} [level] The part of a block to which the running operation of Prisma belongs.
  * @property {import("./inner.js").Inner} [inner] The inner transaction that encloses the code.
+ * @property {import("./unit.js").Unit} [origin] The block whose function has started the code.
  * @property {boolean} [isOutside] Whether the code has asked to be outside of any block.
  * @property {boolean} [beginsTest]
  */
@@ -37,10 +38,16 @@ export function current() {
   return storage?.getStore();
 }
 
-/** Timers and sockets keep the context of a block that has ended, which then has no effect. */
+/** Timers and sockets keep the context of a block that has ended, which is then no longer their scope. */
 export function currentScope() {
   const scope = current()?.scope;
   return scope?.unit?.isRunning ? scope : undefined;
+}
+
+/** Whether the code is left over from a block that has failed. A test's transaction always ends in that way. */
+export function outlivesFailure() {
+  const { origin, scope } = current() ?? {};
+  return origin?.failure !== undefined && !scope?.rehearse;
 }
 
 export function currentSnapshots() {

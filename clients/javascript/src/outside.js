@@ -1,5 +1,5 @@
 // Refuses the work that would run past the connections of the enclosing block or snapshot.
-import { current, currentScope, currentSnapshots, runIn } from "./context.js";
+import { current, currentScope, currentSnapshots, outlivesFailure, runIn } from "./context.js";
 import { firstWordOf, mayWrite } from "./control.js";
 import { invalid } from "./errors.js";
 
@@ -17,12 +17,22 @@ export function outside(work) {
 }
 
 /**
- * Throws if a block encloses the code, and fails that block.
+ * Throws if a block encloses the code, and fails that block. It also throws if the code is left over from a failed one.
  * @param {string} work @param {string} remedy
  */
 export function requireOutside(work, remedy) {
   const guard = currentScope()?.unit.guard;
   if (guard) throw guard.refuse(`${work} would run outside the block; ${remedy}, or call it in outside() if you intend that`);
+  requireNoFailure(work);
+}
+
+/**
+ * When Promise.all() rejects, its other tasks continue.
+ * @param {string} work
+ */
+function requireNoFailure(work) {
+  if (outlivesFailure())
+    throw invalid(`${work} comes from a block that has failed, and would commit alone; call it in outside() if you intend that`);
 }
 
 export function requireNoTest() {
@@ -57,6 +67,7 @@ export function checkUse(source, sql, isReserved = false) {
     if (name !== undefined) requireOutside(`this write to ${name}, on a connection that is older than the block,`, own);
     requireOutside("this write to a database that the block has not named", "pass its pool or instance to the block");
   }
+  if (sql !== undefined && outlivesFailure() && mayWrite(sql)) requireNoFailure("this write");
   if (!isReserved && currentSnapshots().some(({ attached }) => attached.has(source)))
     throw invalid("this query would run outside the block; use the object that the snapshot receives, or outside()");
   if (sql !== undefined) checkRead(source, sql);

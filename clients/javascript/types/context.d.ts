@@ -5,8 +5,10 @@
 export function builtin(name: string): Promise<any>;
 /** @returns {Context | undefined} */
 export function current(): Context | undefined;
-/** Timers and sockets keep the context of a block that has ended, which then has no effect. */
+/** Timers and sockets keep the context of a block that has ended, which is then no longer their scope. */
 export function currentScope(): Scope | undefined;
+/** Whether the code is left over from a block that has failed. A test's transaction always ends in that way. */
+export function outlivesFailure(): boolean;
 export function currentSnapshots(): {
     guard: import("./guard.js").Guard;
     databases: Map<object, string>;
@@ -52,6 +54,10 @@ export type Context = {
      * The inner transaction that encloses the code.
      */
     inner?: import("./inner.js").Inner | undefined;
+    /**
+     * The block whose function has started the code.
+     */
+    origin?: import("./unit.js").Unit | undefined;
     /**
      * Whether the code has asked to be outside of any block.
      */

@@ -4,7 +4,7 @@
  */
 export function outside<T>(work: () => T | PromiseLike<T>): Promise<T>;
 /**
- * Throws if a block encloses the code, and fails that block.
+ * Throws if a block encloses the code, and fails that block. It also throws if the code is left over from a failed one.
  * @param {string} work @param {string} remedy
  */
 export function requireOutside(work: string, remedy: string): void;

@@ -82,7 +82,8 @@ async function own(source, database, callback, native) {
     owner.requireBegun();
     scope.unit = owner.unit;
     owner.inCallback = owner.isManaged = true;
-    return owner.unit.run(() => runIn(context, async () => callback(handle))).finally(() => (owner.inCallback = false));
+    const inside = { ...context, origin: owner.unit }; // The ORM's hooks after a rollback may write.
+    return owner.unit.run(() => runIn(inside, async () => callback(handle))).finally(() => (owner.inCallback = false));
   };
   try {
     return await runIn(context, () => native(body));

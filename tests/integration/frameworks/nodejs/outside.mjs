@@ -50,21 +50,47 @@ testWith(KINDS, "a source that another block has used can read, but cannot write
   assert.deepEqual(await placesOf(id), []);
 });
 
-testWith(KINDS, "the context of a block that has ended refuses nothing", async (sources, id, db) => {
-  for (const end of [() => {}, () => Promise.reject(own)]) {
-    const [ended, row] = [Promise.withResolvers(), randomUUID()];
-    const work = () =>
-      Promise.all([
-        sql(sources.ledger, insert(row)),
-        db.atomic({ shop: sources.shop }, ({ shop }) => sql(shop, insert(row))),
-        db.txn().put(`dc1/trial/${row}`, "").commit(),
-      ]);
-    let later;
-    await ignore(() => db.atomic(sources, () => ((later = ended.promise.then(work)), end())));
-    ended.resolve();
-    await later;
-    assert.deepEqual(await placesOf(row), ["ledger", "shop"]);
-  }
+const writesOf = ({ ledger, shop }, id, db) => [
+  () => sql(ledger, insert(id)),
+  () => db.atomic({ shop }, (all) => sql(all.shop, insert(id))),
+  () => db.txn().put(`dc1/trial/${id}`, "").commit(),
+];
+
+testWith(KINDS, "the context of a block that has committed refuses nothing", async (sources, id, db) => {
+  const ended = Promise.withResolvers();
+  let later;
+  await db.atomic(sources, () => void (later = ended.promise.then(() => Promise.all(writesOf(sources, id, db).map((write) => write())))));
+  ended.resolve();
+  await later;
+  assert.deepEqual(await placesOf(id), ["ledger", "shop"]);
+});
+
+testWith(KINDS, "the rest of a block that has failed can read, but writes only in outside()", async (sources, id, db) => {
+  const [ended, writes] = [Promise.withResolvers(), writesOf(sources, id, db)];
+  const rest = async () => {
+    for (const write of writes) await assert.rejects(Promise.try(write), { name: "Refused", message: /has failed/ });
+    await sql(sources.ledger, "SELECT 1");
+    assert.deepEqual(await placesOf(id), []);
+    await outside(writes[0]);
+  };
+  let later;
+  await assert.rejects(db.atomic(sources, () => Promise.all([Promise.reject(own), (later = ended.promise.then(rest))])), own);
+  ended.resolve();
+  await later;
+  await writes[1](); // The caller is not affected.
+  assert.deepEqual(await placesOf(id), ["ledger", "shop"]);
+});
+
+testWith(["pools"], "a failed attempt cannot write during the next one, which commits", async (sources, id, db) => {
+  const repeated = Promise.withResolvers();
+  let later;
+  await db.retry(sources, async ({ ledger }) => {
+    await ledger.query(insert(id));
+    if (later) return repeated.resolve(), later;
+    later = assert.rejects(repeated.promise.then(() => sql(sources.shop, insert(id))), /has failed/);
+    await ledger.query("DO 'BEGIN RAISE serialization_failure; END'");
+  });
+  assert.deepEqual(await placesOf(id), ["ledger"]);
 });
 
 testWith(KINDS, "a block fails if it returns before one of its statements", async (sources, id, db) => {
