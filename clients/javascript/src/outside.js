@@ -61,7 +61,7 @@ export function checkRead(source, sql) {
 export function checkUse(source, sql, isReserved = false) {
   if (current() === undefined) return;
   const name = currentScope()?.unit.names.get(source);
-  const own = "use the object that the block receives, for Prisma, Drizzle or Kysely with attach() or ambient()";
+  const own = "use the object that the block receives (for a library, see attach() and ambient())";
   if (name !== undefined && !isReserved) requireOutside(`this query of ${name}`, own);
   if (sql !== undefined && currentScope() && mayWrite(sql)) {
     if (name !== undefined) requireOutside(`this write to ${name}, on a connection that is older than the block,`, own);

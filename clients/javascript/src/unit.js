@@ -218,7 +218,8 @@ export class Unit {
   #explainReuse(error) {
     const failure = failures.get(error);
     if (failure?.reason !== "ID_REUSED") return error;
-    if (failure.outcome === "committed") return this.#explainCommit(error, failure);
+    if (failure.outcome === "committed")
+      return this.#explainCommit(new Refused({ ...failure, message: "another call has committed this id" }), failure);
     if (failure.outcome === "aborted") return new Aborted({ ...failure, reason: "CONFLICT" }, { cause: error });
     if (failure.outcome === "mixed") return new Mixed({ ...failure, reason: "MIXED" }, { cause: error });
     return new Unknown({ ...failure, reason: "FORGOTTEN" }, { cause: error });

@@ -230,6 +230,16 @@ testWith(["pools"], "an id stays the application's, and is taken if it has commi
   assert.deepEqual(await placesOf(id), ["depot"]);
 });
 
+testWith(["pools"], "the errors of a block name only what applies to it", async (sources, id, db) => {
+  const overtaken = async ({ ledger }) => {
+    await ledger.query(insert(`${id}-late`));
+    await outside(() => db.retry(sources, (all) => all.ledger.query(insert(id)), { id }));
+  };
+  await assert.rejects(db.retry(sources, overtaken, { id }), { id, message: "ID_REUSED: another call has committed this id" });
+  assert.deepEqual([await placesOf(id), await placesOf(`${id}-late`)], [["ledger"], []]);
+  await assert.rejects(db.atomic(sources, () => sql(sources.ledger, "SELECT 1")), /block receives \(for a library,/);
+});
+
 test("JSON values of statements keep their digits", { timeout: PATIENT_MS }, async () => {
   const [large, exact] = ["9007199254740993", "0.1234567890123456789012"].map(JSON.rawJSON);
   const values = [{ large: 9007199254740993n, exact, usual: 1.5, round: 1e21 }, large];
