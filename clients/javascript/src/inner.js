@@ -36,11 +36,31 @@ export function callInner(guard, call, args, follow) {
   return result instanceof Promise ? result.then() : result;
 }
 
-/** @param {Guard} guard @param {any} handle An instance or a transaction of Drizzle, or a transaction of Knex. */
+/** @param {Guard} guard @param {any} handle A transaction of Drizzle or Knex. */
 export function followTransactions(guard, handle) {
   wrapMethod(handle.isTransaction ? handle.context : handle, "transaction", (call, args) =>
     callInner(guard, call, args, (nested) => followTransactions(guard, nested)),
   );
+}
+
+/** @type {WeakMap<object, Guard>} The block of each pool or connection that a library has received. */
+export const guardOfClient = new WeakMap();
+/** @type {WeakSet<object>} */ const followedClasses = new WeakSet();
+
+/**
+ * Follows the transactions of every instance of this class that uses a block's connection. The application can create
+ * such an instance itself, on a connection that it has reserved.
+ * @param {any} instance One of Drizzle.
+ */
+export function followDrizzle(instance) {
+  const shared = Object.getPrototypeOf(instance);
+  if (followedClasses.has(shared)) return;
+  followedClasses.add(shared);
+  const { transaction } = shared;
+  shared.transaction = function (/** @type {any[]} */ ...args) {
+    const guard = guardOfClient.get(this.$client);
+    return callInner(guard, transaction.bind(this), args, (nested) => guard && followTransactions(guard, nested));
+  };
 }
 
 /** @template T @param {Guard} guard @param {T & Record<string, any>} target An instance or a builder. @returns {T} */

@@ -3,7 +3,7 @@
 import { current, currentSnapshots } from "../context.js";
 import { driverOf } from "../drivers.js";
 import { invalid } from "../errors.js";
-import { KYSELY_DERIVATIONS, followKysely, followTransactions } from "../inner.js";
+import { KYSELY_DERIVATIONS, followDrizzle, followKysely, guardOfClient } from "../inner.js";
 import { Lease } from "./lease.js";
 import { leasingPool, wrongPool } from "./pools.js";
 import { PrismaBlocks } from "./prisma.js";
@@ -114,7 +114,9 @@ class Attachment {
     if (handle.selectNoFrom) await handle.connection().execute(async () => {});
     if (leases === 0 && handle.$client !== view) throw wrongPool();
     if (handle.$client) handle.$primary ??= handle;
-    (handle.selectNoFrom ? followKysely : followTransactions)(turns.guard, handle);
+    guardOfClient.set(view, turns.guard);
+    if (handle.selectNoFrom) followKysely(turns.guard, handle);
+    else followDrizzle(handle);
     return { handle };
   }
 

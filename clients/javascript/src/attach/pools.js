@@ -1,5 +1,6 @@
 // Gives leases the interfaces of the pools and connections of pg, mysql2 and mariadb.
 import { invalid } from "../errors.js";
+import { guardOfClient } from "../inner.js";
 
 /** @typedef {import("./lease.js").Lease} Lease */
 
@@ -67,6 +68,7 @@ function connectionOf(lease, hasCallbacks, release) {
   const listen = () => connection;
   /** @type {any} */
   const connection = new LentConnection();
+  guardOfClient.set(connection, lease.turns.guard);
   Object.assign(connection, {
     query: call.bind(null, "query"),
     execute: call.bind(null, "execute"),
