@@ -248,7 +248,7 @@ class Group:
             return self.rehearse_commit(frames)
         if commit_unobserved(frames, self.decide):
             return
-        if len(frames) == 1 and self.is_direct() and not frames[0].alias.has_failed():
+        if len(frames) == 1 and self.is_direct() and not self.strays and not frames[0].alias.has_failed():
             frames[0].end(None, self.decide)  # Libraries see the same calls in the same order as without Assent.
             return
         try:
