@@ -15,10 +15,8 @@ name_gets() { [ "$(name_status "$1")" = "$2" ]; }
 ok 'the gateway gives out names' eventually name_gets ledger 200
 
 declare -A committed=() abandoned=()
-for at in "${databases[@]}"; do
-    kill9 "$at"
-    start "$at" ASSENT_CRASH_AT=before-database:COMMIT
-done
+kill9 shop
+start shop ASSENT_CRASH_AT=before-database:COMMIT
 connected
 for at in "${databases[@]}"; do
     branch_prepare 'INSERT INTO item VALUES (1)' "$at" --within 5m
@@ -28,7 +26,8 @@ for at in "${databases[@]}"; do
 done
 txn --timeout "${DEADLINE}s" branch "${committed[ledger]}" , branch "${committed[shop]}" , put dc1/k 1 , nowait
 transfer=$txid
-eventually dead ledger && eventually dead shop
+eventually dead shop
+kill9 ledger # It commits after shop, so it is still waiting.
 is 'the transaction has committed, and four branches are prepared' "$(value_of dc1/k) $(prepared | wc -l)" '1 4'
 ok 'the gateway refuses names while the participant is down' eventually name_gets ledger 424
 like '... and says why' "$(cat "$WORK/answer")" UNREACHABLE
