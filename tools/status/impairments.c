@@ -21,7 +21,7 @@ struct complaint {
     bool one_way; /* The coordinator receives from the node, but the node does not receive. */
 };
 
-struct inquest_witness {
+struct witness {
     node_id id;
     bool blamed;
     struct complaint about[NODES_MAX + 1];
@@ -31,8 +31,7 @@ struct diagnosis {
     const struct view *view;
     struct node_set answered;
     struct node_set no_room; /* the nodes that say themselves that their disk is full */
-    struct inquest_witness
-        witness[COORDINATORS_MAX]; /* the coordinators that answered and report health */
+    struct witness witness[COORDINATORS_MAX]; /* the coordinators that answered and report health */
     int witnesses, quorum;
     struct node_set settled;  /* the nodes whose trouble is explained without a link */
     struct node_set detoured; /* the participants whose coordinator's disk hangs */
@@ -40,8 +39,7 @@ struct diagnosis {
 };
 
 #define EACH_WITNESS(w, d)                                                                         \
-    for (const struct inquest_witness *(w) = (d)->witness; (w) < (d)->witness + (d)->witnesses;    \
-         (w)++)
+    for (const struct witness *(w) = (d)->witness; (w) < (d)->witness + (d)->witnesses; (w)++)
 
 bool impairment_is_of_disk(enum impairment_cause cause)
 {
@@ -57,7 +55,7 @@ bool impairment_is_failure(enum impairment_cause cause)
 
 /* ---- the reports ---- */
 
-static void read_complaints(struct inquest_witness *w, const struct node_state *node)
+static void read_complaints(struct witness *w, const struct node_state *node)
 {
     /* Later rows win, because a participant that gives a reason is also listed as silent. */
     const struct {
@@ -207,7 +205,7 @@ struct impairment *impairments_between(const struct impairments *all, const stru
     return NULL;
 }
 
-static void diagnose_link(struct diagnosis *d, const struct inquest_witness *w,
+static void diagnose_link(struct diagnosis *d, const struct witness *w,
                           const struct cluster_node *node)
 {
     const struct complaint *c = &w->about[node->id];
@@ -335,7 +333,7 @@ struct impairments impairments_find(const struct cluster_state *state)
     d->view = state->view;
     d->quorum = c->coordinators / 2 + 1;
     read_reports(d, state);
-    for (struct inquest_witness *w = d->witness; w < d->witness + d->witnesses; w++)
+    for (struct witness *w = d->witness; w < d->witness + d->witnesses; w++)
         w->blamed = tally_of(d, w->id, true).about_links >= d->quorum;
     for (int i = 0; i < c->nodes; i++)
         diagnose_node(d, &c->node[i]);
